@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { setGrant, setGrantOfKey } from "../../../src/frontends/console/access/grant-changes.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "../../../src/frontends/console/access/grant-statements.ts";
+import { examineSettings } from "../../../src/frontends/console/cluster/examine-settings.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../src/frontends/iam/users/model.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, type Visitor } from "./shared-console.ts";
@@ -17,7 +18,11 @@ beforeAll(async () => {
   for (const path of ["/team/a*/x", "/team/ab/x", "/site/open/x", "/site/opener/x"])
     await served.s3.client.put(path, Buffer.from("x"));
   const home = allow(["ListBucket"], ["team"], { StringLike: { "s3:prefix": `homes/\${aws:username}/*` } });
-  await served.changeUsers(userWith("bert", home, allow(["ListBucket"], ["site"])), userWith("carla"));
+  await served.changeUsers(
+    userWith("bert", home, allow(["ListBucket"], ["site"])),
+    userWith("carla"),
+    userWith("scanner", allow(["PutObject"], ["team/inbox/*"])),
+  );
   root = await served.signIn(ROOT_KEY.accessKey);
 });
 
@@ -78,7 +83,12 @@ test.concurrent("a user finds and uses exactly its folder, and its read-only key
     'You may not store this file here. You can store it in "team/a*", or ask an administrator for access (s3:PutObject).',
   );
   for (const [path, writesOnlyBelow] of Object.entries({ "/team": true, "/team/a*": false }))
-    expect((await anna.call("GET folder-rights", { path })).json).toMatchObject({ mayWrite: true, writesOnlyBelow });
+    expect((await anna.call("GET folder-rights", { path })).json).toMatchObject({
+      mayWrite: true,
+      writesOnlyBelow,
+      maySeeTrash: true,
+      trashOnlyBelow: writesOnlyBelow,
+    });
   const useless = await root.call("POST create-service-account", { user: "anna" }, { path: "team/ab", level: "read" });
   expect(useless.json.message).toContain("anna has no access there");
   const { json: key } = await anna.call("POST create-service-account", { user: "anna" }, { path: "team", level: "read" });
@@ -136,4 +146,36 @@ test("a save of the policy does not publish a bucket again that is made private 
     root.call("POST public", { path: "/closing/open/", public: "on" }),
   ]);
   expect((await served.buckets.requireCurrent("closing")).publicRead).toBe(closed.code !== "OK");
+});
+
+test("a user that may list nothing is told where it can upload", async () => {
+  const scanner = await served.signIn("scanner");
+  for (const path of ["/team", "/team/inbox"])
+    expect((await scanner.call("GET files", { path })).json.message).toMatch(
+      /^You may not see .* You can upload into "team\/inbox"/,
+    );
+});
+
+test("public writing is found while a DataNode is silent, unless files cannot be read", async () => {
+  const { client } = served.s3;
+  await served.buckets.create("drop", "test");
+  const text = JSON.stringify({ Statement: { ...allow(["PutObject"], ["drop/*"]), Principal: "*" } });
+  await root.call("POST bucket-policy", { name: "drop" }, { text });
+  const examined = await client.examine(0);
+  const without = (node: number) =>
+    examineSettings(client, served.runtime, { ...examined, nodes: new Map(examined.nodes).set(node, { answer: "timed out" }) });
+  expect((await without(2))?.publicWrites).toMatchObject([{ bucket: "drop" }]);
+  expect(await without(1)).toBeUndefined();
+});
+
+test("the refusal to delete a versioned bucket whose files were moved out has advice that works", async () => {
+  const name = "vacated";
+  await served.buckets.create(name, "test", true);
+  await served.s3.client.put("/vacated/a", Buffer.from("abc"));
+  expect((await root.call("POST remove-bucket", { name })).json.message).toContain("still has objects");
+  await served.s3.client.move("/vacated/a", "/team/arrived");
+  expect((await root.call("POST remove-bucket", { name })).json.message).toContain("Free space");
+  expect((await root.call("POST free-space", { name, versions: "", versioned: "" })).json.movedBytes).toBe(3);
+  expect((await root.call("POST remove-bucket", { name })).code).toBe("OK");
+  expect((await root.call("GET content", { path: "/team/arrived" })).text).toBe("abc");
 });

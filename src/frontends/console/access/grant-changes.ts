@@ -30,7 +30,7 @@ export async function wantedGrant(
   const bucket = bucketOf(`${path}file`) ?? typed;
   const known = rights.isManager ? await buckets.list() : await rights.visibleBuckets();
   if (!known.some(({ name }) => name === bucket) || /[*?$]/.test(bucket))
-    throw fieldError("path", `There is no bucket called ${JSON.stringify(bucket)}.`);
+    throw fieldError("path", `${rights.isManager ? "There is" : "You can see"} no bucket called ${JSON.stringify(bucket)}.`);
   return { path, level };
 }
 

@@ -21,8 +21,9 @@ import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { mediaOf } from "../requests/content.ts";
 import { isDeletionPermanent, settingsOf } from "../requests/deletion-rules.ts";
 import { isOfEarlierBucket } from "../requests/earlier-bucket.ts";
-import { maySeeDeleted, onHiddenVersions } from "../requests/hidden-versions.ts";
+import { onHiddenVersions } from "../requests/hidden-versions.ts";
 import { type Need, onFolder, onObject, toPublish } from "../requests/needs.ts";
+import { maySeeTrash } from "./trash-listing.ts";
 
 /** The default page size of listings, and the most files whose replicas one request compares. */
 export const ENTRIES_MAX = 100;
@@ -74,16 +75,18 @@ export async function tree(request: UncheckedRequest, path: string, page: Page):
 }
 
 /** Which buttons are of use in a folder. The rights in the root folder differ from bucket to bucket, so none is ruled out. */
-export async function folderRights({ rights, permit }: UncheckedRequest, path: string): Promise<FolderRights> {
+export async function folderRights(request: UncheckedRequest, path: string): Promise<FolderRights> {
   if (path === ROOT) return ALL_RIGHTS;
+  const { rights } = request;
   const trash = onFolder("ListBucketVersions", path, { isRecursive: true });
   const may = (action: Need["action"]) => rights.mayChangeBelow(action, trash.bucket, trash.listing?.prefix ?? "");
-  const mayWrite = await may("PutObject");
+  const [mayWrite, hasTrash] = [await may("PutObject"), await maySeeTrash(request, path)];
   return {
     mayWrite,
     writesOnlyBelow: mayWrite && !(await rights.mayUploadInto(trash.bucket, trash.listing?.prefix ?? "")),
     mayDelete: await may("DeleteObject"),
-    maySeeTrash: (await rights.allows(trash)) && (await maySeeDeleted(await permit(trash), path)),
+    maySeeTrash: hasTrash,
+    trashOnlyBelow: hasTrash && !(await rights.allows(trash)),
     mayPublish: (await Promise.all(toPublish(path).map(rights.allows))).every(Boolean),
     mayPurge: await may("DeleteObjectVersion"),
   };

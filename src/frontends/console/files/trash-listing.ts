@@ -71,6 +71,13 @@ export class TrashListing {
   }
 }
 
+/** Whether the trash of a folder can show the caller anything, if only from some of its subfolders. */
+export async function maySeeTrash(request: UncheckedRequest, path: string): Promise<boolean> {
+  for (const folder of await trashFolders(request, path))
+    if (await maySeeDeleted(await request.permit(toListTrash(folder)), folder)) return true;
+  return false;
+}
+
 /** The outermost folders at or below a path whose versions the caller may list, in byte order. */
 async function trashFolders(request: UncheckedRequest, path: string): Promise<readonly string[]> {
   const { rights } = request;

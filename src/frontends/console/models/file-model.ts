@@ -43,6 +43,8 @@ export interface FolderRights {
   readonly writesOnlyBelow?: boolean;
   readonly mayDelete: boolean;
   readonly maySeeTrash: boolean;
+  /** Only the versions of some subfolders may be listed, which is not enough to show the past of the folder. */
+  readonly trashOnlyBelow?: boolean;
   readonly mayPurge: boolean;
   readonly mayPublish: boolean;
 }

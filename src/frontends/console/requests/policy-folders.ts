@@ -10,6 +10,12 @@ export async function foldersInPolicies(rights: Rights, bucket: string): Promise
   return [...new Set(prefixes.map((prefix) => markerOf(`/${bucket}/${prefix}`)))].sort();
 }
 
+/** The buckets whose objects the user's own policies name. They need not exist. */
+export async function bucketsInPolicies(rights: Rights): Promise<readonly string[]> {
+  const patterns = (await rights.statementsFor("")).flatMap(({ resources }) => resources);
+  return [...new Set(patterns.flatMap((pattern) => /^([^/]+)\//.exec(fixedBeginning(pattern, rights.user))?.[1] ?? []))].sort();
+}
+
 function prefixesIn({ conditions, resources }: Statement, bucket: string, user: string | undefined): readonly string[] {
   const listed = conditions
     .flatMap(({ key, patterns = [] }) => (key === "s3:prefix" ? patterns : []))

@@ -2,8 +2,8 @@
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { isRead } from "../../iam/policy/actions.ts";
 import type { Rights } from "./call.ts";
-import type { Need } from "./needs.ts";
-import { foldersInPolicies } from "./policy-folders.ts";
+import { type Need, onCreation, onFolder } from "./needs.ts";
+import { bucketsInPolicies, foldersInPolicies } from "./policy-folders.ts";
 
 const TRIED_MAX = 10;
 const NAMED_MAX = 3;
@@ -35,6 +35,7 @@ export async function plainRefusal(rights: Rights, need: Need, cause: unknown): 
 }
 
 function activityOf({ action, bucket, key, version }: Need): string {
+  if (action === "ListAllMyBuckets") return "see the list of buckets";
   if (bucket === "") return "use files outside the buckets";
   if (version) return isRead(action) ? "download or restore this version" : "delete this version permanently";
   return ACTIVITIES[action] ?? `${isRead(action) ? "see" : "change"} this setting of the ${key === "" ? "bucket" : "file"}`;
@@ -43,16 +44,29 @@ function activityOf({ action, bucket, key, version }: Need): string {
 /** Names only what the authorizer allows, and tells nothing about what is stored. */
 async function alternative(rights: Rights, need: Need): Promise<string | undefined> {
   const { action, bucket, key, isCreation } = need;
-  if (bucket === "" || (action !== "PutObject" && action !== "ListBucket")) return undefined;
-  if (action === "PutObject" && !isCreation && (await rights.allows({ ...need, isCreation: true })))
-    return "store it under a new name";
-  const name = /[^/]*\/?$/.exec(key)?.[0];
-  const allowed: string[] = [];
-  for (const folder of (await foldersInPolicies(rights, bucket)).slice(0, TRIED_MAX)) {
-    const prefix = folder.slice(bucket.length + 2);
-    const there = action === "PutObject" ? { key: prefix + name } : { listing: { prefix, delimiter: "/" } };
-    if (await rights.allows({ ...need, ...there })) allowed.push(JSON.stringify(folder.slice(1, -1)));
+  if (action === "PutObject" && bucket !== "") {
+    if (!isCreation && (await rights.allows({ ...need, isCreation: true }))) return "store it under a new name";
+    const name = /[^/]*\/?$/.exec(key)?.[0];
+    return await offer(rights, "store it in", [bucket], (folder) => ({ ...need, key: folder.slice(bucket.length + 2) + name }));
   }
-  if (allowed.length === 0) return undefined;
-  return `${action === "PutObject" ? "store it in" : "open"} ${allowed.slice(0, NAMED_MAX).join(" or ")}`;
+  if (action !== "ListBucket" && action !== "ListAllMyBuckets") return undefined;
+  const buckets = bucket === "" ? await bucketsInPolicies(rights) : [bucket];
+  return (
+    (await offer(rights, "open", buckets, (folder) => onFolder("ListBucket", folder))) ??
+    (await offer(rights, "upload into", buckets, (folder) => onCreation(`${folder}file`)))
+  );
+}
+
+/** The verb, followed by those folders of the user's policies in which the user has a permission. Undefined if there are none. */
+async function offer(
+  rights: Rights,
+  verb: string,
+  buckets: readonly string[],
+  needIn: (folder: string) => Need,
+): Promise<string | undefined> {
+  const folders = await Promise.all(buckets.slice(0, TRIED_MAX).map((bucket) => foldersInPolicies(rights, bucket)));
+  const allowed: string[] = [];
+  for (const folder of folders.flat().slice(0, TRIED_MAX))
+    if (await rights.allows(needIn(folder))) allowed.push(JSON.stringify(folder.slice(1, -1)));
+  return allowed.length === 0 ? undefined : `${verb} ${allowed.slice(0, NAMED_MAX).join(" or ")}`;
 }

@@ -299,13 +299,21 @@ function RenameDialog(props: MoveProps) {
   );
 }
 
+/** The subfolders of a folder. Above a user's own folders, where the listing is refused, it returns those. */
+async function destinationsIn(path: string): Promise<readonly string[]> {
+  return await ask<Folder>("files", { path, limit: FIRST_PAGE }).then(
+    ({ entries }) => entries.flatMap((entry) => (entry.isDirectory && isInBucket(storedName(entry)) ? entry.path : [])),
+    async () => (await ask<readonly string[]>("own-folders", { path })).map(unmarked),
+  );
+}
+
 function MoveDialog(props: MoveProps) {
   const { directory, entries, onClose } = props;
   const signal = useClosing();
   const [typed, type] = useState(directory);
   const [browsed, browse] = useState(directory);
   const field = useRef<HTMLInputElement>(null);
-  const { answer } = useAnswer(browsed, () => ask<Folder>("files", { path: browsed, limit: FIRST_PAGE }));
+  const { answer: folders = [] } = useAnswer(browsed, () => destinationsIn(browsed));
   const open = (path: string): void => {
     type(path);
     browse(path);
@@ -318,7 +326,6 @@ function MoveDialog(props: MoveProps) {
     await requireBucket(target, signal);
     return await planMove(props, signal, `moved to ${target}`, newName);
   };
-  const folders = answer?.entries.filter((entry) => entry.isDirectory && isInBucket(storedName(entry))) ?? [];
   return (
     <MoveForm entries={entries} action="Move" plan={move} onClose={onClose}>
       <label>
@@ -333,11 +340,11 @@ function MoveDialog(props: MoveProps) {
             </button>
           </li>
         )}
-        {folders.map(({ path }) => (
+        {folders.map((path) => (
           <li key={path}>
             <button type="button" class="bare" onClick={() => open(path)}>
               <Icon name="folder" />
-              {nameOf(path)}/
+              {markerOf(path).slice(markerOf(browsed).length)}
             </button>
           </li>
         ))}

@@ -126,7 +126,7 @@ function Tools({ directory, view: { search, searchFor, isLarge, chosen }, rights
           Trash
         </a>
       )}
-      {rights.maySeeTrash && !isRoot && (isOperator || rights.mayDelete) && (
+      {rights.maySeeTrash && !rights.trashOnlyBelow && !isRoot && (isOperator || rights.mayDelete) && (
         <a class="button" href={pastRoute(directory)}>
           History
         </a>
