@@ -273,3 +273,8 @@ export const S3_PRESIGNED_SEC_MAX = 7 * 24 * 3_600;
 export const DOCTOR_ANSWER_MS = 2_000;
 /** Violations that a verdict shows, one per file. */
 export const CHECK_VIOLATIONS_MAX = 10;
+
+/** The OpenID Connect providers of a gateway. */
+export const PROVIDERS_MAX = 32;
+/** The longest session of somebody who signs in through such a provider. Revocations must be kept for this long. */
+export const PROVIDER_SESSION_MS_MAX: number = 7 * 24 * 3_600_000;

@@ -13,6 +13,7 @@ import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
 import { asFlags } from "../parsing/arguments.ts";
 import type { GroupOptions } from "./gateway-group.ts";
+import { providersInFile } from "./oidc-file.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 import type { LogFlags } from "./server-runtime.ts";
 import { ServiceCommand } from "./service-command.ts";
@@ -39,6 +40,10 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly s3SecretKeyFile = Option.String("--s3-secret-key-file", {
     description: "FILE read the root key's secret key from this file, instead of QDFS_S3_SECRET_KEY",
   });
+  readonly oidc = Option.String("--oidc", {
+    description:
+      "FILE let people and programs sign in through the OpenID Connect providers in this file (see docs/reference/oidc.md)",
+  });
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",
   });
@@ -52,7 +57,16 @@ export abstract class GatewayCommand extends ServiceCommand {
 export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
 export type GatewaySettings = Pick<
   S3Options,
-  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "trustedProxies" | "webhooks" | "metricsAccess" | "accessLog"
+  | "region"
+  | "requiredRegion"
+  | "domain"
+  | "tls"
+  | "corsOrigins"
+  | "trustedProxies"
+  | "webhooks"
+  | "providers"
+  | "metricsAccess"
+  | "accessLog"
 >;
 
 /** @throws QdfsError BAD_USAGE */
@@ -64,6 +78,7 @@ export function gatewaySettingsOf({
   corsOrigin = [],
   trustedProxy = [],
   webhook,
+  oidc,
   publicMetrics,
   accessLog,
   accessLogSize,
@@ -78,6 +93,7 @@ export function gatewaySettingsOf({
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
     webhooks: webhooksOf(webhook),
+    providers: oidc === undefined ? [] : providersInFile(oidc),
     accessLog: accessLogOf({ accessLog, accessLogSize }),
     metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
   };

@@ -4,6 +4,7 @@ import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
+import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { S3Server } from "../../frontends/s3/serve.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
@@ -13,6 +14,7 @@ import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { distinctWebhooks } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
 import { type GatewayFlags, gatewaySettingsOf, groupOptionsOf } from "./gateway-command.ts";
+import { distinctProviders } from "./oidc-file.ts";
 import { givenKey, minioKey } from "./s3-access.ts";
 import type { LogFlags } from "./server-runtime.ts";
 import type { S3Access } from "./serving.ts";
@@ -32,6 +34,7 @@ export interface FrontFlags extends GatewayFlags, LogFlags {
   readonly consoleUrl?: UpS3Options["consoleUrl"];
   /** The webhooks from MinIO's variables. A --webhook of the same name takes precedence. */
   readonly minioWebhooks?: readonly WebhookOptions[];
+  readonly minioProviders?: readonly ProviderConfig[];
   readonly authoritiesDir?: string;
 }
 
@@ -88,6 +91,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
       ...settings,
       consoleUrl: flags.consoleUrl,
       webhooks,
+      providers: distinctProviders([...(flags.minioProviders ?? []), ...(settings.providers ?? [])]),
       authoritiesDir: flags.authoritiesDir,
       host: host ?? HOST_DEFAULT,
       buckets,

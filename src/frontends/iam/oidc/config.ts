@@ -21,8 +21,6 @@ export interface ProviderConfig extends ProviderRules {
   /** Empty if none are configured. */
   readonly scopes: readonly string[];
   readonly redirectUri?: string | undefined;
-  /** The redirect URI follows the address of the page, even if the web console has a configured URL. */
-  readonly isRedirectDynamic?: boolean | undefined;
   /** Claims that a token lacks are taken from the provider's UserInfo endpoint. */
   readonly usesUserInfo: boolean;
   readonly sessionMsMax: number;
@@ -44,9 +42,16 @@ export function roleArnOf({ name }: ProviderConfig): string {
 
 /** A provider with role policies also has the ARN that MinIO gives it, in any region. */
 export function hasRoleArn(config: ProviderConfig, arn: string): boolean {
-  const minioId = /^arn:minio:iam:[^:]*::role\/(.+)$/.exec(arn)?.[1];
-  if (minioId === undefined) return arn === roleArnOf(config);
-  return config.rolePolicies.length > 0 && minioId === createHash("sha1").update(config.clientId).digest("base64url");
+  const withoutRegion = arn.replace(/^(arn:minio:iam:)[^:]*/, "$1");
+  return arn === roleArnOf(config) || (config.rolePolicies.length > 0 && withoutRegion === minioRoleArnOf(config));
+}
+
+export function minioRoleArnOf({ clientId }: ProviderConfig): string {
+  return `arn:minio:iam:::role/${createHash("sha1").update(clientId).digest("base64url")}`;
+}
+
+export function discoveryUrlOf(issuer: string): string {
+  return issuer.replace(/\/$/, "") + DISCOVERY_PATH;
 }
 
 /** The sorted names of the policies that a token selects. They need not exist. */

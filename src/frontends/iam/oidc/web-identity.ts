@@ -2,7 +2,7 @@
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import type { XmlElements } from "../../s3-protocol/xml.ts";
 import { sessionElements, sessionTermsOf } from "../sessions.ts";
-import { DISCOVERY_PATH, hasRoleArn, roleArnOf, type TokenClaims } from "./config.ts";
+import { discoveryUrlOf, hasRoleArn, roleArnOf, type TokenClaims } from "./config.ts";
 import type { Provider } from "./provider.ts";
 import type { SignIn, SingleSignOn } from "./single-sign-on.ts";
 import { decodeToken, invalidToken, isForClient, shown } from "./token.ts";
@@ -46,7 +46,7 @@ async function providerFor(all: readonly Provider[], arn: string, claims: TokenC
   const ofAudience = candidates.filter(({ config }) => isForClient(claims, config.clientId));
   if (ofAudience.length === 0) throw invalidToken("The token's audience is not the client ID of any provider.", claims);
   // An issuer usually shows in the discovery URL, so a provider that is down does not delay the tokens of the others.
-  const usualUrl = typeof claims.iss === "string" ? claims.iss.replace(/\/$/, "") + DISCOVERY_PATH : "";
+  const usualUrl = typeof claims.iss === "string" ? discoveryUrlOf(claims.iss) : "";
   const isIssuer = ({ issuer, config }: Provider): boolean =>
     issuer === undefined ? config.configUrl === usualUrl : issuer === claims.iss;
   const asked = ofAudience.some(isIssuer) ? [] : await Promise.allSettled(ofAudience.map((one) => one.discovery()));

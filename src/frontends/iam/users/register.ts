@@ -80,6 +80,8 @@ export class UserRegister {
       (old) => {
         if (old !== undefined && old.origin !== "current" && !isEmpty(old.users)) throw notAdopted();
         before = old?.users ?? NO_USERS;
+        // What was stored for single sign-on under other keys cannot be trusted, and its sessions must stay ended.
+        if (old?.origin !== "current" && before.oidc !== undefined) before = { ...before, oidc: undefined };
         const changed = apply(before);
         after = changed === before ? before : { ...changed, serial: before.serial + 1 };
         return after === old?.users ? old : asCurrent(after);

@@ -1,13 +1,13 @@
 /** The names of those who sign in through an OpenID Connect provider, and what the register of users stores for them. Pure. */
+
 import { createHash } from "node:crypto";
 import { DAY_MS } from "../../../core/base/units.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
+import { PROVIDER_SESSION_MS_MAX, PROVIDERS_MAX } from "../../../core/limits.ts";
 import type { Change } from "./changes.ts";
 import type { ProviderSummary, Revocation, Users } from "./model.ts";
 import { UsersError } from "./users-error.ts";
 
-export const PROVIDER_SESSION_MS_MAX: number = 7 * DAY_MS;
-export const PROVIDERS_MAX = 32;
 export const REVOCATIONS_MAX = 1_000;
 /** The extra day covers a session that began at a gateway whose clock was ahead. */
 const REVOCATION_KEPT_MS = PROVIDER_SESSION_MS_MAX + DAY_MS;

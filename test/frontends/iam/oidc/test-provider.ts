@@ -1,8 +1,8 @@
 /** A small OpenID Connect provider on the loopback address. Its authorization endpoint signs `person` in without a form. */
 import { createHash, randomUUID } from "node:crypto";
 import { decodeJwt, exportJWK, generateKeyPair, type JWK, SignJWT } from "jose";
+import { PROVIDER_SESSION_MS_MAX } from "../../../../src/core/limits.ts";
 import { DISCOVERY_PATH, type ProviderConfig, type TokenClaims } from "../../../../src/frontends/iam/oidc/config.ts";
-import { PROVIDER_SESSION_MS_MAX } from "../../../../src/frontends/iam/users/sign-ins.ts";
 
 export const CLIENT = { clientId: "qdfs", clientSecret: "secret-of-the-client" } as const;
 

@@ -1,0 +1,103 @@
+/** Reads the OpenID Connect providers that MINIO_IDENTITY_OPENID_CONFIG_URL and the related variables define. */
+import { QdfsError } from "../../core/base/errors.ts";
+import { unquoted } from "../../core/base/text.ts";
+import { PROVIDER_SESSION_MS_MAX } from "../../core/limits.ts";
+import { commaList, minioRoleArnOf, type ProviderConfig } from "../../frontends/iam/oidc/config.ts";
+import type { Environment } from "../../host/local/small-file.ts";
+import { durationMsIn, isWebUrl, NAME_RULE, PROVIDER_NAME, URL_RULE } from "./oidc-file.ts";
+import { isOff } from "./s3-access.ts";
+
+const VARIABLE = /^MINIO_IDENTITY_OPENID_(.+)$/;
+/** REDIRECT_URI_DYNAMIC comes first, so that it is not taken for the REDIRECT_URI of a provider called DYNAMIC. */
+const SETTINGS = `REDIRECT_URI_DYNAMIC REDIRECT_URI ENABLE CONFIG_URL CLIENT_ID CLIENT_SECRET SCOPES DISPLAY_NAME COMMENT
+  CLAIM_NAME CLAIM_PREFIX CLAIM_USERINFO ROLE_POLICY VENDOR KEYCLOAK_REALM KEYCLOAK_ADMIN_URL JWKS_URL`.split(/\s+/);
+const ON = /^(on|true|t|1|enabled)$/i;
+/** The name of the provider whose variables have no suffix. */
+const DEFAULT_NAME = "oidc";
+const DEFAULT_CLAIM = "policy";
+
+/** The values of one provider's variables, by setting. */
+type Values = Partial<Record<string, string>>;
+
+/** `onRead` gets the name of each variable that is understood. @throws QdfsError BAD_USAGE */
+export function minioProvidersOf(
+  env: Environment,
+  onRead?: (variable: string) => void,
+): { readonly providers: readonly ProviderConfig[]; readonly notices: readonly string[] } {
+  const read = (variable: string): string | undefined => {
+    onRead?.(variable);
+    return unquoted(env[variable] ?? "").trim() || undefined;
+  };
+  const bySuffix = new Map<string, Values>();
+  for (const variable of Object.keys(env).sort()) {
+    const rest = VARIABLE.exec(variable)?.[1] ?? "";
+    const setting = SETTINGS.find((one) => `${rest}_`.startsWith(`${one}_`));
+    if (setting === undefined) continue;
+    const suffix = rest.slice(setting.length);
+    bySuffix.set(suffix, { ...bySuffix.get(suffix), [setting]: read(variable) });
+  }
+  const page = unquoted(env.MINIO_BROWSER_REDIRECT_URL ?? "").trim();
+  const callback = isWebUrl(page) ? `${page.replace(/\/+$/, "")}/oauth_callback` : undefined;
+  const enabled = [...bySuffix].filter(([suffix, values]) => isEnabled(suffix, values));
+  const providers = enabled.map(([suffix, values]) =>
+    providerOf(suffix, values, callback, sessionMsMaxOf(read("MINIO_STS_DURATION"))),
+  );
+  const notices = providers
+    .filter(({ rolePolicies }) => rolePolicies.length > 0)
+    .map((one) => `the provider ${one.name} has the role ${minioRoleArnOf(one)}`);
+  if (enabled.some(([, values]) => values.VENDOR ?? values.KEYCLOAK_REALM ?? values.KEYCLOAK_ADMIN_URL))
+    notices.push("qdfs does not notice when somebody is removed in Keycloak. `qdfs user revoke` ends that person's sessions");
+  return { providers, notices };
+}
+
+function isEnabled(suffix: string, values: Values): boolean {
+  if (values.ENABLE !== undefined) return isOn("ENABLE", suffix, values);
+  return [values.CONFIG_URL, values.CLIENT_ID, values.CLIENT_SECRET].some((value) => value !== undefined && !isOff(value));
+}
+
+function providerOf(suffix: string, values: Values, callback: string | undefined, sessionMsMax: number): ProviderConfig {
+  const { CONFIG_URL = "", CLIENT_ID, REDIRECT_URI, ROLE_POLICY, CLAIM_PREFIX = "", CLAIM_NAME = DEFAULT_CLAIM } = values;
+  const name = suffix.slice(1) || DEFAULT_NAME;
+  if (!PROVIDER_NAME.test(name)) throw refused("CONFIG_URL", suffix, `cannot be honoured: ${NAME_RULE}`);
+  if (!isWebUrl(CONFIG_URL)) throw refused("CONFIG_URL", suffix, `must be ${URL_RULE}`);
+  if (CLIENT_ID === undefined) throw refused("CLIENT_ID", suffix, "must be set, because tokens must be issued for that client");
+  if (REDIRECT_URI !== undefined && !isWebUrl(REDIRECT_URI)) throw refused("REDIRECT_URI", suffix, `must be ${URL_RULE}`);
+  if (ROLE_POLICY !== undefined && CLAIM_NAME !== DEFAULT_CLAIM)
+    throw refused("ROLE_POLICY", suffix, "cannot be combined with a claim name");
+  return {
+    name,
+    configUrl: CONFIG_URL,
+    clientId: CLIENT_ID,
+    clientSecret: values.CLIENT_SECRET,
+    policyClaim: ROLE_POLICY === undefined ? CLAIM_PREFIX + CLAIM_NAME : undefined,
+    rolePolicies: commaList(ROLE_POLICY ?? ""),
+    grants: [],
+    isFromMinio: true,
+    hasButton: true,
+    displayName: values.DISPLAY_NAME,
+    scopes: commaList(values.SCOPES ?? ""),
+    redirectUri: REDIRECT_URI ?? (isOn("REDIRECT_URI_DYNAMIC", suffix, values) ? undefined : callback),
+    usesUserInfo: isOn("CLAIM_USERINFO", suffix, values),
+    sessionMsMax,
+  };
+}
+
+/** A move from MinIO must not lengthen sessions. Durations of Go may have several parts, as in 1h30m. */
+function sessionMsMaxOf(duration: string | undefined): number {
+  if (duration === undefined) return PROVIDER_SESSION_MS_MAX;
+  const parts = /^([\d.]+[hms])+$/.test(duration) ? duration.split(/(?<=[hms])/) : [];
+  const ms = parts.reduce((sum, part) => sum + durationMsIn(part), 0);
+  if (ms === 0) throw new QdfsError("BAD_USAGE", "MINIO_STS_DURATION must be a duration such as 12h");
+  return Math.min(ms, PROVIDER_SESSION_MS_MAX);
+}
+
+function isOn(setting: string, suffix: string, values: Values): boolean {
+  const value = values[setting] ?? "off";
+  if (!ON.test(value) && !isOff(value)) throw refused(setting, suffix, "must be on or off");
+  return !isOff(value);
+}
+
+/** Errors never show a value, because it may be a secret. */
+function refused(setting: string, suffix: string, why: string): QdfsError {
+  return new QdfsError("BAD_USAGE", `MINIO_IDENTITY_OPENID_${setting}${suffix} ${why}`);
+}
