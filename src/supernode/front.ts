@@ -165,9 +165,12 @@ export class SuperNodeFront {
   readonly #filters: Filters = {
     getMap: async (_, { grant }, pass) => {
       const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }) };
-      // An open cluster is not expected to use HTTPS, so only its certificates are of interest.
-      if (this.#gate === undefined && this.#gatewayPorts !== undefined)
-        return { ...reply, gatewayPorts: this.#gatewayPorts.list().filter(({ tls }) => tls) };
+      // An open cluster is not expected to use HTTPS, so only its certificates are of interest, unless people sign in.
+      if (this.#gate === undefined && this.#gatewayPorts !== undefined) {
+        const ports = this.#gatewayPorts.list();
+        const hasProviders = ports.some(({ providers = [] }) => providers.length > 0);
+        return { ...reply, gatewayPorts: ports.filter(({ tls }) => tls || hasProviders) };
+      }
       if (grant?.role !== "admin") return reply;
       return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };
     },

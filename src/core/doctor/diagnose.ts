@@ -13,6 +13,7 @@ import { leftOutFindings, movedBucketFindings } from "./moved-buckets.ts";
 import type { Observations } from "./observations.ts";
 import { pausedRuleFindings } from "./paused-rules.ts";
 import { policyFindings } from "./policies.ts";
+import { providerFindings } from "./providers.ts";
 import { quotaFindings } from "./quotas.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
@@ -36,6 +37,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     changeFindings,
     accessFindings,
     httpsFindings,
+    providerFindings,
     unservedDirectoryFindings,
     grantFindings,
     policyFindings,

@@ -10,13 +10,21 @@ const CERTIFICATE_ENDS_MS = 14 * 24 * 3_600_000;
 const REPORTED_MS = 3 * 60_000;
 const RENEW = "# renew the files of --tls-cert and --tls-key; the gateway loads them within seconds, or logs why it cannot";
 
-/** If SuperNodes differ about a port, the latest report counts. */
 export function httpsFindings({ gatewayPorts = [], wallMs }: Observations): readonly DoctorFinding[] {
-  const oldestFirst = gatewayPorts.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0));
-  const ports = [...new Map(oldestFirst.map((port) => [formatPort(port), port])).values()];
   // A web console has the certificate of its gateway.
-  const running = ports.filter(({ console: isConsole, ageMs = 0 }) => !isConsole && ageMs < REPORTED_MS);
-  return [...running.flatMap((port) => certificateFinding(port, wallMs) ?? []), ...plainHttp(ports)];
+  const certificates = runningGateways(gatewayPorts).flatMap((port) => certificateFinding(port, wallMs) ?? []);
+  return [...certificates, ...plainHttp(latestReports(gatewayPorts))];
+}
+
+/** The S3 ports that were reported recently. */
+export function runningGateways(ports: readonly GatewayPort[]): readonly GatewayPort[] {
+  return latestReports(ports).filter(({ console: isConsole, ageMs = 0 }) => !isConsole && ageMs < REPORTED_MS);
+}
+
+/** If SuperNodes differ about a port, the latest report counts. */
+function latestReports(ports: readonly GatewayPort[]): readonly GatewayPort[] {
+  const oldestFirst = ports.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0));
+  return [...new Map(oldestFirst.map((port) => [formatPort(port), port])).values()];
 }
 
 function certificateFinding(port: GatewayPort, nowMs: number): DoctorFinding | undefined {
@@ -44,6 +52,6 @@ function plainHttp(ports: readonly GatewayPort[]): readonly DoctorFinding[] {
   return [finding("plain-http", "note", what, { examples, fix })];
 }
 
-function formatPort({ host, port, console: isConsole }: GatewayPort): string {
+export function formatPort({ host, port, console: isConsole }: GatewayPort): string {
   return `${isConsole ? "the web console" : "S3"} at ${port === 0 ? host : formatAddress(host, port)}`;
 }

@@ -1596,6 +1596,16 @@ export interface GatewayPort {
   /** the validity of its HTTPS certificate, Unix epoch; 0: none or unknown */
   readonly validFromMs?: number;
   readonly validUntilMs?: number;
+  readonly providers?: readonly ProviderReport[];
+}
+
+/** An OpenID Connect provider, as a gateway sees it. */
+export interface ProviderReport {
+  readonly name: string;
+  /** a hash of the settings on which sessions depend, without secrets */
+  readonly fingerprint: string;
+  /** empty: none is known */
+  readonly problem: string;
 }
 
 export type ExportSecretsRequest = Readonly<Record<never, never>>;
@@ -3148,6 +3158,7 @@ export interface Messages {
   readonly EnrollReply: EnrollReply;
   readonly SigningKeysRequest: SigningKeysRequest;
   readonly GatewayPort: GatewayPort;
+  readonly ProviderReport: ProviderReport;
   readonly ExportSecretsRequest: ExportSecretsRequest;
   readonly ExportSecretsReply: ExportSecretsReply;
   readonly ExportedSecret: ExportedSecret;

@@ -1,9 +1,11 @@
-/** Reports the ports of a gateway and the validity of their certificate to a SuperNode, for `qdfs doctor`. */
+/** Reports the ports of a gateway, the validity of their certificate and its providers to a SuperNode, for `qdfs doctor`. */
 
 import type { Client } from "../../client/client.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/messages.ts";
+import { providerReports } from "../iam/oidc/provider-reports.ts";
+import type { SingleSignOn } from "../iam/oidc/single-sign-on.ts";
 import type { Validity } from "./certificate-metrics.ts";
 
 /** SuperNodes keep the reports only in memory, so they are repeated. */
@@ -13,9 +15,11 @@ export class PortReporter {
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #ports: readonly GatewayPort[];
+  readonly #sso: SingleSignOn;
   #cancel: Cancel = () => {};
 
-  constructor(client: Client, runtime: Runtime, ports: readonly GatewayPort[]) {
+  constructor(client: Client, runtime: Runtime, ports: readonly GatewayPort[], sso: SingleSignOn) {
+    this.#sso = sso;
     this.#client = client;
     this.#runtime = runtime;
     this.#ports = ports;
@@ -26,8 +30,10 @@ export class PortReporter {
     const { timers, log } = this.#runtime;
     this.#cancel();
     this.#cancel = timers.after(REPORT_MS, () => this.report(validity));
-    this.#client
-      .reportPorts(this.#ports.map((port) => ({ ...port, ...validity })))
+    providerReports(this.#sso)
+      .then((providers) =>
+        this.#client.reportPorts(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers }) }))),
+      )
       .catch((error: unknown) => log.debug("the gateway's ports were not reported", { why: messageOf(error) }));
   }
 

@@ -263,7 +263,7 @@ class S3Listener {
     this.#parts = parts;
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
     this.#validity = certificate && validityOf(certificate);
-    this.#reporter = new PortReporter(client, runtime, portsOf(options));
+    this.#reporter = new PortReporter(client, runtime, portsOf(options), gateway.callers.sso);
     this.#mirrors = new MirrorMetrics(client, runtime);
     this.#backups = new BackupMetrics(client, runtime);
     const clusterMetrics = new ClusterMetrics({

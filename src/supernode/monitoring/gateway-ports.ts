@@ -2,10 +2,12 @@
  * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS. Gateways are not members of the
  * cluster. They report their ports every minute, and those of older releases at least once an hour.
  */
+
 import { withoutMapping } from "../../core/base/units.ts";
 import { hostOf, isLocalOnly, isWildcard } from "../../core/cluster/map/hosts.ts";
+import { PROVIDERS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { GatewayPort } from "../../core/wire/messages.ts";
+import type { GatewayPort, ProviderReport } from "../../core/wire/messages.ts";
 
 /** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;
@@ -13,6 +15,8 @@ const PORTS_MAX = 200;
 /** A gateway has the S3 port, and perhaps that of a web console. */
 const PORTS_PER_GATEWAY_MAX = 2;
 const HOST_CHARS_MAX = 255;
+const NAME_CHARS_MAX = 32;
+const PROBLEM_CHARS_MAX = 300;
 
 export class GatewayPorts {
   readonly #clock: Clock;
@@ -28,6 +32,7 @@ export class GatewayPorts {
     for (const given of ports.slice(0, PORTS_PER_GATEWAY_MAX)) {
       const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
       const port = { ...given, host: (isRemote ? withoutMapping(hostOf(from)) : given.host).slice(0, HOST_CHARS_MAX) };
+      if (given.providers !== undefined) port.providers = given.providers.slice(0, PROVIDERS_MAX).map(bounded);
       const key = `${port.host} ${port.port} ${port.console}`;
       this.#ports.delete(key);
       this.#ports.set(key, { port, namedMs: this.#clock.monotonicMs() });
@@ -40,4 +45,12 @@ export class GatewayPorts {
     const aged = [...this.#ports.values()].map(({ port, namedMs }) => ({ ...port, ageMs: Math.round(nowMs - namedMs) }));
     return aged.filter(({ ageMs }) => ageMs < REMEMBERED_MS);
   }
+}
+
+function bounded({ name, fingerprint, problem }: ProviderReport): ProviderReport {
+  return {
+    name: name.slice(0, NAME_CHARS_MAX),
+    fingerprint: fingerprint.slice(0, NAME_CHARS_MAX),
+    problem: problem.slice(0, PROBLEM_CHARS_MAX),
+  };
 }

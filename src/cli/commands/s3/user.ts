@@ -139,6 +139,32 @@ class UserDisableCommand extends UserStatusCommand {
   protected override readonly enabled = false;
 }
 
+class UserRevokeCommand extends UserCommand {
+  static override paths = [["user", "revoke"]];
+  static override usage = Command.Usage({
+    details: `
+      Ends the sessions, temporary credentials and share links of somebody who has signed in through an OpenID Connect provider.
+      NAME is PROVIDER=SUBJECT, as logs and versions show it. SUBJECT is the claim sub, which is usually not the login name.
+      Sessions are not stored, so a mistyped subject cannot be detected. PROVIDER alone ends the sessions of all its subjects.
+
+      Tokens that the provider has issued so far are refused too, but a new token works. So remove the person at the provider
+      first. See docs/reference/oidc.md.
+    `,
+    examples: [
+      ["End the sessions of one person", "$0 user revoke sso=5d1c7e52-9b0a-4f6e-8c3d-2a7b41e0f9c6"],
+      ["End all sessions of a provider", "$0 user revoke sso"],
+    ],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const name = await this.withUsers((users) => users.revokeSessions(this.name));
+    output.row({ name, revoked: true }, `revoked any sessions of ${name}`);
+    return Exit.DONE;
+  }
+}
+
 class UserEnableCommand extends UserStatusCommand {
   static override paths = [["user", "enable"]];
   static override usage = Command.Usage({
@@ -249,6 +275,7 @@ export const USER_COMMANDS: CommandGroup = {
     { name: "user rm", summary: "remove a user or a service account", command: UserRmCommand },
     { name: "user disable", summary: "disable a user or a service account", command: UserDisableCommand },
     { name: "user enable", summary: "enable a user or a service account", command: UserEnableCommand },
+    { name: "user revoke", summary: "end OpenID Connect sessions", command: UserRevokeCommand },
     { name: "user secret", summary: "replace a secret key", command: UserSecretKeyCommand },
     { name: "user key", summary: "create or change a service account", command: UserKeyCommand },
     ...PERMISSION_SUBCOMMANDS,

@@ -2999,7 +2999,7 @@ function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.usersOnly != null) w.uint32(24).bool(m.usersOnly);
 }
 function readGatewayPort(r: StrictReader, outer: number): Message {
-  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0 };
+  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0, providers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3010,6 +3010,7 @@ function readGatewayPort(r: StrictReader, outer: number): Message {
       case 40: m.ageMs = r.uint64(); break;
       case 48: m.validFromMs = r.uint64(); break;
       case 56: m.validUntilMs = r.uint64(); break;
+      case 66: m.providers.push(readProviderReport(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -3024,6 +3025,26 @@ function writeGatewayPort(w: DirectWriter, m: Message): void {
   if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
   if (m.validFromMs != null) w.uint32(48).uint64(m.validFromMs);
   if (m.validUntilMs != null) w.uint32(56).uint64(m.validUntilMs);
+  if (m.providers != null) for (const value of m.providers) { w.uint32(66).fork(); writeProviderReport(w, value); w.ldelim(); }
+}
+function readProviderReport(r: StrictReader, outer: number): Message {
+  const m: Message = { name: "", fingerprint: "", problem: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.name = r.string(); break;
+      case 18: m.fingerprint = r.string(); break;
+      case 26: m.problem = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeProviderReport(w: DirectWriter, m: Message): void {
+  if (m.name != null) w.uint32(10).string(m.name);
+  if (m.fingerprint != null) w.uint32(18).string(m.fingerprint);
+  if (m.problem != null) w.uint32(26).string(m.problem);
 }
 function readExportSecretsRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -5876,6 +5897,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
   GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
+  ProviderReport: { read: readProviderReport, write: writeProviderReport },
   ExportSecretsRequest: { read: readExportSecretsRequest, write: writeExportSecretsRequest },
   ExportSecretsReply: { read: readExportSecretsReply, write: writeExportSecretsReply },
   ExportedSecret: { read: readExportedSecret, write: writeExportedSecret },

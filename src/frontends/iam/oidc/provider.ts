@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import * as v from "valibot";
 import { messageOf } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
-import { DAY_MS } from "../../../core/base/units.ts";
+import { DAY_MS, isLoopback } from "../../../core/base/units.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { gathered } from "../../s3-protocol/piece-reader.ts";
@@ -30,6 +30,7 @@ const KEYS_USABLE_MS = DAY_MS;
 const REFETCH_MS = 30_000;
 /** Without keys, nobody can sign in, so the next attempt comes sooner. */
 const RETRY_MS = 2_000;
+const PLAIN_HTTP = "an OpenID Connect provider uses plain HTTP, so whoever can alter that traffic can sign in as anybody";
 
 const WebUrl = v.pipe(v.string(), v.url(), v.regex(/^https?:\/\//));
 const Words = v.fallback(v.optional(v.array(v.string())), undefined);
@@ -78,6 +79,12 @@ export class Provider {
   /** @throws S3Error IDPCommunicationError */
   async discovery(): Promise<Discovery> {
     return (await this.#current(KEYS_FRESH_MS)).discovery;
+  }
+
+  /** Why the latest attempt to fetch the keys has failed, even if earlier keys are still in use. */
+  async problem(): Promise<string | undefined> {
+    await Promise.allSettled([this.#current(this.#failure === undefined ? KEYS_FRESH_MS : 0)]);
+    return this.#failure?.message;
   }
 
   /**
@@ -174,8 +181,8 @@ export class Provider {
     const parsed = v.safeParse(Document, await this.call("discovery URL", configUrl));
     if (!parsed.success) throw this.#unusable(`its discovery document has no valid ${v.getDotPath(parsed.issues[0])}`);
     const { output } = parsed;
-    if (this.#loaded === undefined && configUrl.startsWith("https:") && output.jwks_uri.startsWith("http:"))
-      this.#runtime.log.warn("an OpenID Connect provider serves its keys without TLS", { provider: this.config.name });
+    const isExposed = [configUrl, output.jwks_uri].some((url) => url.startsWith("http:") && !isLoopback(new URL(url).hostname));
+    if (isExposed && this.#loaded === undefined) this.#runtime.log.warn(PLAIN_HTTP, { provider: this.config.name });
     return { discovery: { ...output, issuer: issuer ?? output.issuer }, keySet: await this.call("jwks_uri", output.jwks_uri) };
   }
 

@@ -29,6 +29,7 @@ import { describeClaims, invalidToken, shown, type VerifiedClaims } from "./toke
 /** Earlier releases cannot parse a token with this prefix, so they refuse it. */
 export const SESSION_TOKEN_PREFIX = "oidc-";
 export const CONSOLE_SESSION_MS: number = 12 * 3_600_000;
+export const NO_ACCOUNT = "This cluster has no account for users yet. Creating a policy or a user creates it.";
 /** Browsers drop a cookie above 4,096 bytes, and proxies commonly refuse a header above 8 KiB. */
 const BYTES_MAX = { cookie: 3_800, token: 8_000 } as const;
 const DISPLAY_NAME_LENGTH_MAX = 64;
@@ -75,7 +76,7 @@ type Secrets = Readonly<Record<"accessKey" | "secretKey" | "cookieSignature", st
 
 export class SingleSignOn {
   readonly providers: readonly Provider[];
-  readonly #source: UserSource;
+  readonly source: UserSource;
   readonly #runtime: Runtime;
   /** Verified credentials by access key. Each change of the users, such as a revocation, begins an empty cache. */
   readonly #known = new WeakMap<UserDirectory, BoundedCache<string, Verified>>();
@@ -85,7 +86,7 @@ export class SingleSignOn {
 
   constructor(configs: readonly ProviderConfig[], source: UserSource, runtime: Runtime) {
     this.providers = configs.map((config) => new Provider(config, runtime));
-    this.#source = source;
+    this.source = source;
     this.#runtime = runtime;
   }
 
@@ -103,7 +104,7 @@ export class SingleSignOn {
     wanted: Pick<SignIn, "untilMs" | "sessionName" | "policy">,
   ): Promise<SignIn> {
     const name = subjectName(config.name, claims.sub);
-    const before = await this.#source.users();
+    const before = await this.source.users();
     const selected = selectedPolicies(config, claims);
     const policies = selected.filter((policy) => policyNamed(before.users, policy) !== undefined);
     if (policies.length === 0) throw noPolicy(config, selected, claims);
@@ -135,14 +136,14 @@ export class SingleSignOn {
     const limited = { ...signIn, untilMs: endOf(this.#configOf(signIn), { ...signIn, untilMs }) };
     const sessionToken = tokenOf(limited);
     requireFits("token", sessionToken, signIn);
-    const { accessKey, secretKey } = this.#secretsOf(signIn, sessionToken, await this.#source.users());
+    const { accessKey, secretKey } = this.#secretsOf(signIn, sessionToken, await this.source.users());
     return { accessKey, secretKey, sessionToken, untilMs: limited.untilMs };
   }
 
   /** The value of the web console's cookie. It begins with SESSION_TOKEN_PREFIX. @throws S3Error AccessDenied: it is too large */
   async cookieFor(signIn: SignIn): Promise<string> {
     const token = tokenOf(signIn);
-    const cookie = `${token}.${this.#secretsOf(signIn, token, await this.#source.users()).cookieSignature}`;
+    const cookie = `${token}.${this.#secretsOf(signIn, token, await this.source.users()).cookieSignature}`;
     requireFits("cookie", cookie, signIn);
     return cookie;
   }
@@ -199,7 +200,7 @@ export class SingleSignOn {
   #secretsOf(signIn: SignIn, token: string, { users: { oidc } }: UserDirectory): Secrets {
     const config = this.#configOf(signIn);
     if (oidc === undefined) throw notValid();
-    const key = JSON.stringify([oidc.salt, this.#source.secret(), summaryOf(config)]);
+    const key = JSON.stringify([oidc.salt, this.source.secret(), summaryOf(config)]);
     const digits = createHmac("sha512", key).update(`qdfs provider session\n${token}`).digest("hex");
     return { ...credentialsIn(digits), cookieSignature: digits.slice(16, 64) };
   }
@@ -210,12 +211,8 @@ export class SingleSignOn {
     const stored = directory.users.oidc?.providers.find((one) => one.name === name);
     if (stored !== undefined && (this.#recorded.has(name) || JSON.stringify(stored) === JSON.stringify(summary)))
       return directory;
-    const register = this.#source.register();
-    if (register === undefined)
-      throw new S3Error(
-        "ServiceUnavailable",
-        "This cluster has no account for users yet. Creating a policy or a user creates it.",
-      );
+    const register = this.source.register();
+    if (register === undefined) throw new S3Error("ServiceUnavailable", NO_ACCOUNT);
     if (!this.#recording.has(name)) {
       const storing = register.change(recordProvider(summary), { by: userAuthor(subject), isS3Key: () => false });
       this.#recording.set(
@@ -225,7 +222,7 @@ export class SingleSignOn {
     }
     await this.#recording.get(name);
     this.#recorded.add(name);
-    return await this.#source.users();
+    return await this.source.users();
   }
 }
 

@@ -18,6 +18,7 @@ import { isEmpty, NO_USERS, type Users } from "./model.ts";
 import { narrowedUsers } from "./narrowed-rights.ts";
 import { usersPolicyWarnings } from "./policy-warnings.ts";
 import { notAdopted, UserRegister, type UsersRuntime, type UsersSnapshot } from "./register.ts";
+import { revokedName, revokeSessions } from "./sign-ins.ts";
 
 /** The users that are in force. @throws QdfsError ACCESS_DENIED: the client is not an admin; UsersError NotAdopted */
 export async function readUsers(client: Client, runtime: UsersRuntime): Promise<Users> {
@@ -56,6 +57,12 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   async setEnabled(accessKey: string, isEnabled: boolean): Promise<void> {
     const ofUser = changes.setUserEnabled(accessKey, isEnabled);
     await this.change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { isEnabled })));
+  }
+
+  async revokeSessions(typed: string): Promise<string> {
+    const name = revokedName(typed);
+    await this.change(revokeSessions(name));
+    return name;
   }
 
   async setSecret(accessKey: string, secretKey = changes.drawSecret(this.#runtime.random)): Promise<Api.UserCredentials> {

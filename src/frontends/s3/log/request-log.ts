@@ -107,6 +107,7 @@ function accessLine(record: RequestRecord, time: string, durationMs: number): st
     accessKey: record.accessKey,
     parentKey: record.parentKey,
     user: record.who && userNameIn(record.who),
+    displayName: record.displayName,
     method: record.method,
     operation: bounded(record.operation),
     s3Operation: bounded(record.s3Operation),

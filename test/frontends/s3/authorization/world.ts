@@ -61,7 +61,7 @@ export class World {
   #removedUsers = 0;
 
   /** An open cluster has only the key `root`. */
-  static async start({ isSecure = true } = {}) {
+  static async start({ isSecure = true, providers = [] } = {}) {
     const [world, real] = [new World(), realRuntime("quiet")];
     let admin = "";
     const serve = (token) => {
@@ -83,7 +83,7 @@ export class World {
     };
     const runtime = { ...real, clock, timers: Object.assign(Object.create(real.timers), { after }) };
     const keys = isSecure ? await keysOfAccounts(world.#client, real.clock) : (await openKeys(client, real, undefined)).keys;
-    world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set() });
+    world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set(), providers });
     return world;
   }
 

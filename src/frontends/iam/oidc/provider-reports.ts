@@ -1,0 +1,36 @@
+/** What a gateway reports about its providers, for `qdfs doctor`. Only a gateway can tell whether it reaches them. */
+import { createHash } from "node:crypto";
+import { isExpected } from "../../../core/base/errors.ts";
+import type { ProviderReport } from "../../../core/wire/messages.ts";
+import { policyNamed } from "../users/named-policies.ts";
+import { summaryOf } from "./config.ts";
+import type { Provider } from "./provider.ts";
+import { NO_ACCOUNT, type SingleSignOn } from "./single-sign-on.ts";
+import { shown } from "./token.ts";
+
+/** This also fetches keys that are due, so that a sign-in rarely has to wait for them. */
+export function providerReports(sso: SingleSignOn): Promise<readonly ProviderReport[]> {
+  return Promise.all(
+    sso.providers.map(async (provider) => ({
+      name: provider.config.name,
+      fingerprint: createHash("sha256")
+        .update(JSON.stringify(summaryOf(provider.config)))
+        .digest("hex")
+        .slice(0, 8),
+      problem: (await provider.problem()) ?? (await problemInCluster(sso, provider)),
+    })),
+  );
+}
+
+async function problemInCluster({ source }: SingleSignOn, { config }: Provider): Promise<string> {
+  try {
+    const { users } = await source.users();
+    if (source.register() === undefined) return NO_ACCOUNT;
+    const named = new Set([...config.rolePolicies, ...config.grants.map(({ policy }) => policy)]);
+    const missing = [...named].filter((name) => policyNamed(users, name) === undefined);
+    return missing.length === 0 ? "" : `The provider ${config.name} grants policies that do not exist: ${shown(missing)}.`;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return ""; // other findings say why the users cannot be read
+  }
+}

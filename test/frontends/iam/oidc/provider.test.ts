@@ -1,0 +1,175 @@
+/** The checks of a token, and how a gateway gets the keys for them. */
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
+import { DISCOVERY_PATH } from "../../../../src/frontends/iam/oidc/config.ts";
+import { Provider } from "../../../../src/frontends/iam/oidc/provider.ts";
+import { until } from "../../../support/patience.ts";
+import { temporaryDirs } from "../../../support/temporary-dirs.ts";
+import { CLIENT, TestProvider } from "./test-provider.ts";
+
+const newDir = temporaryDirs();
+/** Far from the machine's time, which must not count. */
+const START_SEC = 1_000_000_000;
+
+function scene(remote: TestProvider, changes = {}) {
+  let nowMs = START_SEC * 1_000;
+  const [timeouts, warnings] = [new Set<() => void>(), []];
+  const after = (_, work) => {
+    timeouts.add(work);
+    return () => timeouts.delete(work);
+  };
+  remote.nowMs = () => nowMs;
+  const log = { info() {}, warn: (text) => warnings.push(text) };
+  const provider = new Provider(remote.config(changes), {
+    clock: { wallMs: remote.nowMs, monotonicMs: remote.nowMs },
+    timers: { after },
+    log,
+  });
+  const check = async (token: string | Promise<string> = remote.token(), access = undefined) =>
+    provider.verify(await token, access).then(
+      () => "valid",
+      ({ code, message }) => `${code}: ${message}`,
+    );
+  const pass = (seconds) => {
+    nowMs += seconds * 1_000;
+  };
+  return { provider, check, pass, timeouts, warnings };
+}
+
+test.each(["RS256", "ES384", "EdDSA"])("a token that is signed with %s is valid", async (algorithm) => {
+  using remote = new TestProvider(algorithm);
+  expect(await scene(remote).check()).toBe("valid");
+});
+
+test.each([
+  [{ aud: ["other", "qdfs"] }, /^valid/],
+  [{ aud: "account", azp: "qdfs" }, /^valid/],
+  [{ nbf: START_SEC + 30, iat: START_SEC + 30 }, /^valid/],
+  [{ aud: "qdfs-test" }, /audience must include "qdfs".* aud "qdfs-test"/],
+  [{ aud: undefined }, /audience/],
+  [{ iss: "other" }, /issuer must be "http.* iss "other".*"preferred_username"/],
+  [{ exp: START_SEC }, /^ExpiredTokenException/],
+  [{ exp: undefined }, /no expiry/],
+  [{ nbf: START_SEC + 100 }, /not valid yet/],
+  [{ iat: START_SEC + 100 }, /not valid yet/],
+  [{ sub: "" }, /no subject/],
+  [{ sub: 7 }, /no subject/],
+])("a token with %j is answered with %p", async (claims, answer) => {
+  using remote = new TestProvider();
+  expect(await scene(remote).check(remote.token(claims))).toMatch(answer);
+});
+
+test("a malformed, oversized, unsigned or symmetric token is refused without a call to the provider", async () => {
+  using remote = new TestProvider();
+  const { check } = scene(remote);
+  const claims = decodeJwt(await remote.token());
+  expect(await check("a.b.c")).toContain("not a signed JSON Web Token");
+  expect(await check(remote.token({ groups: "x".repeat(33_000) }))).toContain("too large");
+  expect(await check(new UnsecuredJWT(claims).encode())).toContain('algorithm is "none"');
+  expect(await check(new SignJWT(claims).setProtectedHeader({ alg: "HS256" }).sign(Buffer.from(CLIENT.clientSecret)))).toContain(
+    'algorithm is "HS256"',
+  );
+  expect(remote.requests).toEqual([]);
+});
+
+test("only the provider's keys count, and neither a token nor a redirect chooses an address", async () => {
+  using remote = new TestProvider();
+  using other = new TestProvider();
+  const { check } = scene(remote);
+  const [[own], [jwk]] = [(await remote.keySet()).keys, (await other.keySet()).keys];
+  const claims = decodeJwt(await remote.token());
+  for (const header of [{ kid: own.kid }, { jku: `${other.url}/keys` }, { jwk }])
+    expect(await check(other.token(claims, header))).toContain("signature is not valid");
+  remote.intercept = (path) => Response.redirect(other.url + path);
+  expect(await scene(remote).check()).toContain("status 302");
+  expect(other.requests).toEqual([]);
+});
+
+test("the issuer is taken verbatim from the discovery document, unless one is configured", async () => {
+  using remote = new TestProvider();
+  remote.issuer = `${remote.url}/`;
+  const { check } = scene(remote);
+  expect(await check()).toBe("valid");
+  expect(await check(remote.token({ iss: remote.url }))).toContain("issuer must be");
+  expect(await scene(remote, { issuer: "public" }).check(remote.token({ iss: "public" }))).toBe("valid");
+});
+
+test("keys are fetched hourly, and for an unknown key at most every 30 seconds", async () => {
+  using remote = new TestProvider();
+  const { check, pass } = scene(remote);
+  await Promise.all([check(), check()]);
+  remote.rotateKey();
+  pass(29);
+  expect(await check()).toContain("has no key");
+  expect(remote.requests).toEqual([DISCOVERY_PATH, "/keys"]);
+  pass(1);
+  const lasting = await remote.token({ exp: 2 * START_SEC });
+  expect(await check(lasting)).toBe("valid");
+  remote.rotateKey();
+  pass(3_599);
+  expect(await check(lasting)).toBe("valid");
+  pass(1);
+  expect(await check(lasting)).toContain("has no key");
+});
+
+test("while a provider is down, its keys are used for a day, and it is asked and logged rarely", async () => {
+  using remote = new TestProvider();
+  const { provider, check, pass, warnings } = scene(remote);
+  await check();
+  remote.intercept = () => new Response(null, { status: 503 });
+  pass(7_200);
+  expect([await check(), await check(), remote.requests.length]).toEqual(["valid", "valid", 3]);
+  expect(await provider.problem()).toContain("status 503");
+  pass(86_400);
+  expect(await check()).toMatch(/^IDPCommunicationError.*status 503/);
+  remote.intercept = undefined;
+  pass(2);
+  expect([await check(), await provider.problem(), warnings.length]).toEqual(["valid", undefined, 1]);
+});
+
+test.each([
+  [DISCOVERY_PATH, "did not answer with a JSON object", "<html>"],
+  [DISCOVERY_PATH, "no valid issuer", "{}"],
+  [DISCOVERY_PATH, "no valid jwks_uri", '{"issuer": "a", "jwks_uri": "urn:keys"}'],
+  ["/keys", "keys cannot be read", '{"keys": 1}'],
+  ["/keys", "1048576 bytes", " ".repeat(1_100_000)],
+])("nonsense at %s is reported as: %s", async (at, why, body) => {
+  using remote = new TestProvider();
+  remote.intercept = (path) => (path === at ? new Response(body) : undefined);
+  expect(await scene(remote).check()).toMatch(new RegExp(`^IDPCommunicationError.*${why}`));
+});
+
+test("an answer that never ends is given up", async () => {
+  using remote = new TestProvider();
+  remote.intercept = () => new Response(new ReadableStream({ start: (stream) => stream.enqueue("{") }));
+  const { check, timeouts } = scene(remote);
+  const checking = check();
+  await until(() => remote.requests.length > 0);
+  for (const expire of timeouts) expire();
+  expect(await checking).toContain("did not answer within 5 s");
+});
+
+test("a file of keys is read again, and all of its keys are tried for a token that names none", async () => {
+  using remote = new TestProvider();
+  const keysFile = join(newDir(), "jwks.json");
+  const { check, pass } = scene(remote, { configUrl: undefined, issuer: remote.issuer, keysFile });
+  expect(await check()).toContain("keys cannot be read");
+  const { keys } = await remote.keySet();
+  remote.rotateKey();
+  writeFileSync(keysFile, JSON.stringify({ keys: [...keys, ...(await remote.keySet()).keys] }));
+  pass(2);
+  expect([await check(remote.token({}, { kid: undefined })), remote.requests]).toEqual(["valid", []]);
+  remote.rotateKey();
+  expect(await check(remote.token({}, { kid: undefined }))).toContain("matches none");
+});
+
+test("user info adds claims, replaces none, and must be about the same subject", async () => {
+  using remote = new TestProvider();
+  const { provider, check } = scene(remote, { usesUserInfo: true });
+  remote.userInfo = { groups: ["staff"], policy: "consoleAdmin" };
+  expect(await provider.verify(await remote.token())).toMatchObject({ groups: ["staff"], policy: "readwrite" });
+  expect(await check(remote.token(), await remote.token({ sub: "bob" }))).toContain("another subject");
+  expect(await check(remote.token(), "hidden\ntoken")).toMatch(/^InvalidIdentityToken(?!.*hidden)/s);
+});
