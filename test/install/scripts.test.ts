@@ -1,12 +1,14 @@
 /** The shell scripts in deploy/, run without containers. install.test.ts and helm.test.ts run them where they belong. */
 import { expect, test } from "bun:test";
-import { chmodSync, existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run, runCommand } from "../../src/tools/run-command.ts";
-import { scratch } from "../e2e/harness.ts";
+import { builtBinary, scratch } from "../e2e/harness.ts";
+import { send } from "../host/minio/requests.ts";
+import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { LONG } from "../support/long.ts";
 
@@ -68,6 +70,20 @@ test.if(isLinux)("the image's entry point prepares each volume of a list, and no
   expect((await start(["--region", "eu", "data", "--bucket", "app"])).slice(0, -1)).toEqual([join(process.cwd(), "data")]);
 });
 
+test.if(isLinux)("the image's entry point finds root's certs/CAs without a certificate of the server", async () => {
+  using dir = scratch();
+  const script = readFileSync(join(ROOT, "deploy/image/minio"), "utf8").replaceAll("/root/", `${dir.path}/root/`);
+  writeFileSync(join(dir.path, "setpriv"), '#!/bin/sh\nprintf %s "$QDFS_CERTS_DIR"\n', { mode: 0o755 });
+  const env = { PATH: `${dir.path}:/usr/bin:/bin`, HOME: dir.path };
+  const found = async (...flags: string[]): Promise<string> =>
+    `${(await runCommand("/bin/bash", ["-c", script, "minio", "server", ...flags], { env })).stdout}`;
+  const certs = join(dir.path, "root/.minio/certs");
+  mkdirSync(join(certs, "CAs"), { recursive: true });
+  expect([await found(), await found("--config-dir", "other")]).toEqual([certs, ""]);
+  mkdirSync(join(dir.path, ".minio/certs"), { recursive: true });
+  expect(await found()).toBe("");
+});
+
 test.if(isLinux)("the image's mc runs commands of qdfs for its own server, and refuses all else", async () => {
   using dir = scratch();
   const programs = {
@@ -93,8 +109,10 @@ test.if(isLinux)("the image's mc runs commands of qdfs for its own server, and r
     ["ready undefined", 0],
     ["mb undefined/one", 2],
     ["mb far/one", 2],
-    ["mb --with-lock own/one", 2],
-    ["anonymous set download own/one/folder", 2],
+    ["mb --region eu-west-1 own/one", 0, "bucket create one"],
+    ["mb --json own/one", 2],
+    ["anonymous set none own/one/folder", 2],
+    ['anonymous set download own/one/a"b', 2],
     ["rb own/one", 2],
     ["config host add port http://localhost:9100 key secret", 0],
     ["mb port/one", 2],
@@ -106,6 +124,37 @@ test.if(isLinux)("the image's mc runs commands of qdfs for its own server, and r
     const { exit, stdout } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/mc"), ...line.split(" ")], { env });
     expect([line, exit, stdout.toString().trim()]).toEqual([line, code, printed]);
   }
+});
+
+test.if(isLinux && LONG)("the image's mc opens prefixes and enables object lock, with a password from a file", async () => {
+  using dir = scratch();
+  const health = { QDFS_HEALTH_FILE: join(dir.path, "health") };
+  await using server = await launch(join(dir.path, "data"), [], builtBinary(), health);
+  const { supernode } = await server.ready;
+  symlinkSync(builtBinary(), join(dir.path, "qdfs"));
+  const key = { MINIO_ROOT_USER: server.accessKey, MINIO_ROOT_PASSWORD_FILE: join(dir.path, "password") };
+  writeFileSync(key.MINIO_ROOT_PASSWORD_FILE, `${server.secretKey}\n`);
+  const env = { ...health, ...key, PATH: `${dir.path}:/usr/bin:/bin`, HOME: dir.path, QDFS_SUPERNODE: supernode };
+  const lines: readonly (readonly [string, number])[] = [
+    ["mb --with-lock local/app", 0],
+    ["mb --with-lock -p local/app", 0],
+    ["mb --with-lock local/app", 1],
+    ["ls local/app/empty/", 0],
+    ["ls local/missing/empty/", 3],
+    ["anonymous set download local/app/out/", 0],
+    ["anonymous set upload local/app/in/", 0],
+    ["anonymous set download local/app/out/", 0],
+    ["anonymous set download local/app/in/", 1],
+  ];
+  for (const [line, code] of lines) {
+    const { exit } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/mc"), ...line.split(" ")], { env });
+    expect([line, exit]).toEqual([line, code]);
+  }
+  for (const name of ["out/a", "outer"]) await send(server, "PUT", `app/${name}`, { body: "1" });
+  const status = async (method: string, path: string) => (await fetch(`${server.endpoint}/app/${path}`, { method })).status;
+  expect([await status("PUT", "in/a"), await status("PUT", "out/a")]).toEqual([200, 403]);
+  const reads = ["out/a", "?prefix=out/", "outer", "in/a", ""].map((path) => status("GET", path));
+  expect(await Promise.all(reads)).toEqual([200, 200, 403, 403, 403]);
 });
 
 test("the man page has every command, and only ASCII", async () => {
