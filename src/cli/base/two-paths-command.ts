@@ -123,6 +123,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     const failed: OnFailure = (location, failure) => report.fail(location, failure);
     const source = new ClusterSide(client, from, { moment: this.moment });
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
+    await source.reportLeftOut(failed);
     const found = named(pairs(source.items(failed), target, failed), target);
     // The command for resuming needs -T. Otherwise the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];

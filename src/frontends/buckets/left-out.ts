@@ -10,10 +10,16 @@ import type { Client } from "../../client/client.ts";
 import { forEachConcurrently, inParallel } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
 import { parseJson } from "../../core/base/json.ts";
-import { isAtOrBelow, leftOutName } from "../../core/base/register-name.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { bucketName, isAtOrBelow, leftOutName } from "../../core/base/register-name.ts";
+import { decodeSettings } from "../../core/bucket-settings/settings.ts";
 import { FILES_IN_FLIGHT, PATH_BYTES_MAX } from "../../core/limits.ts";
+import { isBucketName } from "./bucket-name.ts";
 
+/** Every copy of a tree reads its bucket's settings, and should not wait long if their replicas are down. */
+const SETTINGS_TIMEOUT_MS = 3_000;
 const LINES_AT_ONCE = 1_000;
 /** JSON needs at most six characters for a byte. */
 const LINE_LENGTH_MAX = 6 * PATH_BYTES_MAX + 2;
@@ -70,6 +76,20 @@ export class LeftOutRecord {
     };
     await inParallel(this.paths(), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, strike);
     return count;
+  }
+}
+
+/** Calls `found` for each object below a directory that is still left out. */
+export async function findLeftOut(client: Client, directory: Path, found: (path: Path) => void): Promise<void> {
+  const tops = directory === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path: directory, directory: true }];
+  const buckets = tops.flatMap((top) => (top.directory ? top.path.split("/").slice(1, 2) : [])).filter(isBucketName);
+  const check = async (path: Path): Promise<void> => {
+    if (isAtOrBelow(path, directory) && (await client.leftOut.read(path)) !== undefined) found(path);
+  };
+  for (const bucket of buckets) {
+    const stored = await ifFound(client.read(bucketName(`/${bucket}`), { timeoutMs: SETTINGS_TIMEOUT_MS }));
+    if (stored !== undefined && decodeSettings(stored.bytes).leftOut === "pending")
+      await inParallel(new LeftOutRecord(client, bucket).paths(), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, check);
   }
 }
 

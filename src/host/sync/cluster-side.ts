@@ -1,5 +1,6 @@
 import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
+import { notArrived } from "../../client/files/preconditions.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -7,7 +8,9 @@ import { ifFound } from "../../core/base/if-found.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
 import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { nameBelow } from "../../core/base/relative-path.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { Kind, type ListEntry } from "../../core/wire/messages.ts";
+import { findLeftOut } from "../../frontends/buckets/left-out.ts";
 import { author } from "../local/author.ts";
 import { SYNC_REPLACES } from "../local/local-failure.ts";
 import { type FileAttributes, uploadOptions } from "../local/local-source.ts";
@@ -55,6 +58,8 @@ export class ClusterSide implements TreeSide {
   readonly #lookups: OrderedLookups;
   /** True if no SuperNode can list the directory, so that `find` must look up each file separately. */
   #isUnlisted = false;
+  /** True if the record of left-out objects could not be read, so that `find` must check each file that is not listed. */
+  #mayHaveLeftOut = false;
 
   constructor(client: Client, root: Path, options: ClusterSideOptions = {}) {
     this.#client = client;
@@ -80,6 +85,19 @@ export class ClusterSide implements TreeSide {
     const { moment } = this.#options;
     const top = { name: "", kind: "directory", location: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
     return moment === undefined ? this.#present(top) : this.#past(top, moment, failed);
+  }
+
+  async reportLeftOut(failed: OnFailure): Promise<void> {
+    if (!hasFeature(this.#client.map, "leftOutObjects")) return;
+    try {
+      await findLeftOut(this.#client, this.#root, (path) => {
+        if (this.#options.ignored?.({ name: nameBelow(this.#root, path), kind: "file" }) !== true) failed(path, notArrived(path));
+      });
+    } catch (error) {
+      // A token for one folder cannot read the record, and files must remain readable while its replicas are down.
+      if (codeOf(error) === undefined) throw error;
+      this.#mayHaveLeftOut = true;
+    }
   }
 
   async *#past(top: TreeItem, moment: PastTime, failed: OnFailure): AsyncIterable<TreeItem> {
@@ -137,6 +155,8 @@ export class ClusterSide implements TreeSide {
     if (!this.#isUnlisted) {
       try {
         const entry = await this.#lookups.find(register);
+        if (entry === undefined && this.#mayHaveLeftOut && (await this.#client.leftOut.read(register)) !== undefined)
+          throw notArrived(register);
         return entry && this.#itemOf(entry);
       } catch (error) {
         if (codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;

@@ -104,6 +104,7 @@ export interface Comparison {
 
 /** Compares two trees in byte order. If a directory is only in one tree, it stands for everything below it. */
 export async function* comparisons(a: TreeSide, b: TreeSide, failed: OnFailure): AsyncIterable<Comparison> {
+  for (const side of [a, b]) await side.reportLeftOut?.(failed);
   const [inA, inB] = [new Cursor(a.items(failed)), new Cursor(b.items(failed))];
   await Promise.all([inA.next(), inB.next()]);
   let last: string | undefined;

@@ -48,7 +48,10 @@ export async function isDirectory(client: Client, path: Path): Promise<boolean> 
 
 /** For commands that found nothing below a directory. @throws QdfsError NOT_FOUND: there is no such directory */
 export async function refuseMissing(client: Client, path: Path): Promise<void> {
-  if (!(await isDirectory(client, path))) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  if (await isDirectory(client, path)) return;
+  const failure = await exists(client, path).catch((error: unknown) => error);
+  if (codeOf(failure) === "WRONG_STATE") throw failure; // a move from MinIO has left this object out
+  throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
 }
 
 /**

@@ -58,6 +58,8 @@ export interface TreeSide {
   readonly irregular: string;
   /** The root and everything below it, in byte order of `keyOf`. Unreadable items are reported to `failed` and skipped. */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
+  /** Reports the objects that exist but are not among `items`, because a move from MinIO has left them out. Call it first. */
+  reportLeftOut?(failed: OnFailure): Promise<void>;
   /** The directories below which `items` has left something out so far. They do not become empty. */
   readonly occupied: ReadonlySet<string>;
   /**

@@ -81,6 +81,7 @@ export async function syncTree(sides: Sides, options: CopyTreeOptions, report: T
     running: new Set<Promise<void>>(),
     samplesLeft: options.lacks ? SAMPLES_MAX : 0,
   };
+  await sides.source.reportLeftOut?.(report.onFailure);
   await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
   report.sourceEnded();
   await writer.finish(report.onFailure);

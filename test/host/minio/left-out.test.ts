@@ -4,11 +4,15 @@ import { expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { leftOutName } from "../../../src/core/base/register-name.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../src/frontends/buckets/left-out.ts";
 import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
 import { fetchLeftOut } from "../../../src/frontends/s3/import/left-out.ts";
 import { isFetched } from "../../../src/host/minio/read-back.ts";
+import { ClusterSide } from "../../../src/host/sync/cluster-side.ts";
+import { refuseMissing } from "../../../src/host/sync/existence.ts";
+import { ignoredBy } from "../../../src/host/sync/ignored.ts";
 import { BUCKET, openSite } from "../../frontends/s3/mirror/site.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { LONG } from "../../support/long.ts";
@@ -123,6 +127,27 @@ test("an object that is missing or has an unreadable version stays in the record
   expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeDefined();
   await site.until(site.buckets.remove(BUCKET, ""));
   expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeUndefined();
+});
+
+test("a copy of a tree reports its left-out objects, and never takes one for deleted", async () => {
+  const site = await moved(["dir/a", "dir/excluded", "dir/written", "dir2"]);
+  const { client, until } = site;
+  await until(client.put(pathOf("dir/written"), NEW));
+  const sideOf = (root: string) => new ClusterSide(client, root, { ignored: ignoredBy(["excluded"], []) });
+  const reported = async (side: ClusterSide) => {
+    const paths = [];
+    await until(side.reportLeftOut((path) => paths.push(path)));
+    return paths.sort();
+  };
+  expect(await reported(sideOf(pathOf("dir")))).toEqual([pathOf("dir/a")]);
+  expect(await reported(sideOf("/"))).toEqual([pathOf("dir/a"), pathOf("dir2")]);
+  expect(await until(codeFrom(refuseMissing(client, pathOf("dir2"))))).toBe("WRONG_STATE");
+
+  await until(client.put(leftOutName(`/${BUCKET}`), Buffer.from("damaged")));
+  const side = sideOf(pathOf("dir"));
+  await reported(side);
+  const find = (name: string) => side.find({ name, kind: "file", location: name, sizeBytes: 0, modifiedAtMs: 0 });
+  expect([await until(codeFrom(find("a"))), await until(find("b"))]).toEqual(["WRONG_STATE", undefined]);
 });
 
 test("an object that MinIO serves but does not list is fetched, too", async () => {
