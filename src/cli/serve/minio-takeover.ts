@@ -56,7 +56,8 @@ export class MinioTakeover implements StartupHooks {
       const { progress, onObstacle } = report;
       const rootUser = minioKey()?.accessKey;
       const parts = { rootUser, runtime, pace: new Pace(signal), progress, onObstacle, output, leavesOut: this.#flags.leaveOut };
-      const services = { kmsKey: this.#flags.kmsKey, webhooks: front.s3.webhooks, canEncrypt: canEncrypt(client.map) };
+      const { webhooks, providers } = front.s3;
+      const services = { kmsKey: this.#flags.kmsKey, webhooks, providers, canEncrypt: canEncrypt(client.map) };
       const copied = await withPolicyAuthor({ client, addresses: [address], runtime }, (policyAuthor) =>
         this.volume.copyInto({ client, by: author(), policyAuthor }, { ...parts, ...services }),
       );

@@ -21,6 +21,7 @@ import { MoveReport } from "../output/move-report.ts";
 import type { Output } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 import { minioKmsOf } from "../serve/minio-encryption.ts";
+import { minioProvidersOf } from "../serve/minio-openid.ts";
 import { minioWebhooksOf } from "../serve/minio-webhooks.ts";
 
 export interface DirectoryImport {
@@ -110,10 +111,11 @@ async function withMove(
 function minioVariables(output: Output): Services & { readonly kmsKey?: Uint8Array | undefined } {
   try {
     const kmsKey = minioKmsOf(process.env)?.key;
-    return { kmsKey, canEncrypt: kmsKey !== undefined, webhooks: minioWebhooksOf(process.env) };
+    const { providers } = minioProvidersOf(process.env);
+    return { kmsKey, providers, canEncrypt: kmsKey !== undefined, webhooks: minioWebhooksOf(process.env) };
   } catch (error) {
     if (!(error instanceof QdfsError)) throw error;
-    output.warning(`MinIO's key and webhooks are ignored: ${error.message}`, { minioVariablesIgnored: error.message });
+    output.warning(`MinIO's key, webhooks and providers are ignored: ${error.message}`, { minioVariablesIgnored: error.message });
     return {};
   }
 }

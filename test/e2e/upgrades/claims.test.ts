@@ -1,0 +1,42 @@
+/** A rollback of a store that has a policy with claims. */
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { statusOf } from "../../host/minio/requests.ts";
+import { launch } from "../../host/minio/server.ts";
+import { policyOf, statement } from "../../host/minio/writer.ts";
+import { LONG } from "../../support/long.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { builtBinary } from "../harness.ts";
+import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
+
+const newDir = temporaryDirs();
+
+test.if(LONG)(
+  "release 0.4.0 keeps a policy with claims, denies everything to its holders, and serves all other users",
+  async () => {
+    const [directory, file] = [newDir(), join(newDir(), "policy.json")];
+    writeFileSync(file, JSON.stringify(policyOf(statement("Allow", "*", "*"), statement("Deny", "*", `docs/\${jwt:sub}/*`))));
+    const keys = [];
+    const statusesWith = async (binary: string, ...commands: string[][]): Promise<number[]> => {
+      await using server = await launch(directory, ["--bucket", "docs"], binary);
+      const env = { HOME: `${directory}/.qdfs/home`, QDFS_SUPERNODE: (await server.ready).supernode };
+      for (const command of commands) {
+        const child = Bun.spawn([binary, ...command, "--json"], { env });
+        const text = await new Response(child.stdout).text();
+        expect(await child.exited, text).toBe(0);
+        if (command[1] === "add") keys.push(JSON.parse(text));
+      }
+      return await Promise.all(
+        keys.flatMap((key) => ["docs/a", "docs/x/a"].map((name) => statusOf({ ...key, endpoint: server.endpoint }, "PUT", name))),
+      );
+    };
+    const add = (name: string, policy: string): string[] => ["user", "add", name, "--policy", policy];
+    expect(await statusesWith(builtBinary(), ["user", "policy", "claims", file], add("anna", "claims"))).toEqual([200, 403]);
+    expect(await statusesWith(releaseOf(FIFTH_RELEASE.commit), add("bert", "readwrite"), ["user", "ls"])).toEqual([
+      403, 403, 200, 200,
+    ]);
+    expect(await statusesWith(builtBinary())).toEqual([200, 403, 200, 200]);
+  },
+  600_000,
+);
