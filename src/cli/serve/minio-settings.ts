@@ -1,10 +1,12 @@
 /** Translates MinIO's arguments, variables and directories for `qdfs server`. */
+
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { unquoted } from "../../core/base/text.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { isMissing, localFailure } from "../../host/local/local-failure.ts";
 import type { Environment } from "../../host/local/small-file.ts";
@@ -12,6 +14,7 @@ import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../h
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";
+import { minioProvidersOf } from "./minio-openid.ts";
 import { minioWebhooksOf } from "./minio-webhooks.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 
@@ -21,9 +24,10 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     /^MINIO_(KMS|SSE)_/,
     "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/encryption.md)",
   ],
+  [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/reference/oidc.md)"],
   [
     /^MINIO_IDENTITY_|^MINIO_POLICY_/,
-    "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/guides/policies.md)",
+    "qdfs has its own users and OpenID Connect, but no other identity providers or plugins (see docs/guides/users.md)",
   ],
   [/^MINIO_NOTIFY_(?!WEBHOOK_)/, "qdfs notifies only webhooks (see docs/guides/notifications.md)"],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
@@ -57,6 +61,7 @@ export interface MinioSettings {
   readonly corsOrigin: string;
   readonly buckets: readonly string[];
   readonly webhooks: readonly WebhookOptions[];
+  readonly providers: readonly ProviderConfig[];
   readonly kms: MinioKms | undefined;
   /** Notices about MinIO settings that have a different effect in qdfs, or none. */
   readonly notices: readonly string[];
@@ -71,6 +76,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     return names.map((name) => unquoted(env[name] ?? "")).find(Boolean);
   };
   read(...KMS_VARIABLES);
+  const openId = minioProvidersOf(env, read);
   for (const name of unread) {
     const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
     if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
@@ -104,10 +110,12 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
     buckets: buckets.map(asBucketFlag),
     webhooks: minioWebhooksOf(env, read),
+    providers: openId.providers,
     kms: minioKmsOf(env),
   };
   const notices = [
     ...malformed,
+    ...openId.notices,
     ...(unread.size > 0 ? [`these variables have no effect on qdfs: ${[...unread].sort().join(", ")}`] : []),
     ...settings.webhooks.map(({ name }) => `buckets can notify the webhook ${arnOf(name)}`),
     ...buckets

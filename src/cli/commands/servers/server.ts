@@ -140,6 +140,7 @@ export class MinioServerCommand extends UpCommand {
       publicEndpoint: minio.publicEndpoint,
       consoleUrl: minio.consoleUrl,
       minioWebhooks: withFormat(minio.webhooks, this.webhookFormat),
+      minioProviders: minio.providers,
       authoritiesDir,
     };
     if (isDirectoryList(volumes)) {

@@ -1,0 +1,93 @@
+/** Sessions of an OpenID Connect provider at the executable, beside release 0.4.0, and across a rollback to it. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
+import { TestProvider } from "../../frontends/iam/oidc/test-provider.ts";
+import { assume, tryKey } from "../../frontends/iam/oidc/web-identity.ts";
+import { launch } from "../../host/minio/server.ts";
+import { LONG } from "../../support/long.ts";
+import { until } from "../../support/patience.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { builtBinary } from "../harness.ts";
+import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
+
+setDefaultTimeout(600_000);
+const newDir = temporaryDirs();
+
+async function start(...args: Parameters<typeof launch>) {
+  const server = await launch(...args);
+  const env = { HOME: newDir(), QDFS_SUPERNODE: (await server.ready).supernode };
+  const run = (binary: string, ...words: string[]) => Bun.$`${binary} ${words}`.env(env).quiet();
+  const addGateway = async (binary: string, variables = {}) => {
+    const port = await freePort();
+    const child = Bun.spawn([binary, "s3", "--port", `${port}`, "--gateways", "1"], {
+      env: { ...env, ...variables },
+      stderr: "ignore",
+    });
+    endWithThisProcess(child);
+    await child.stdout.getReader().read();
+    return { endpoint: `http://127.0.0.1:${port}`, [Symbol.dispose]: () => child.kill() };
+  };
+  return { ...server, run, addGateway };
+}
+
+/** A provider whose certificate is in the folder CAs of `dir`. */
+async function providerWithTls(dir: string): Promise<TestProvider> {
+  mkdirSync(join(dir, "CAs"));
+  const subject = ["-subj", "/CN=provider", "-addext", "subjectAltName=IP:127.0.0.1"];
+  await Bun.$`openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out CAs/cert ${subject}`.cwd(dir).quiet();
+  return new TestProvider("RS256", { cert: readFileSync(join(dir, "CAs/cert")), key: readFileSync(join(dir, "key")) });
+}
+
+test.if(LONG)("all processes of a port accept sessions until they are revoked, and a rollback loses neither", async () => {
+  const [root, certs, old] = [newDir(), newDir(), releaseOf(FIFTH_RELEASE.commit)];
+  using remote = await providerWithTls(certs);
+  const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL: remote.configUrl, MINIO_IDENTITY_OPENID_CLIENT_ID: "qdfs" };
+  const results = (endpoint, keys) => Promise.all(keys.map((key) => tryKey(endpoint, key)));
+  const sessions = [];
+  {
+    await using server = await start(root, ["--certs-dir", certs, "--gateways", "2"], builtBinary(), variables);
+    const signIn = (sub) => assume(server.endpoint, remote.token({ sub }), { DurationSeconds: "3600" });
+    await until(async () => {
+      expect((await signIn("alice")).outcome).toBe("oidc=alice");
+      return remote.requests.filter((path) => path === "/keys").length === 2;
+    }, "both processes have verified a token");
+    sessions.push(await signIn("alice"), await signIn("pod:b"));
+    for (let count = 0; count < 10; count += 1) expect(await results(server.endpoint, sessions)).toEqual(["ok", "ok"]);
+    expect(await server.run(builtBinary(), "user", "revoke", "oidc=pod:b", "--json").json()).toEqual({
+      name: "oidc=pod%3Ab",
+      revoked: true,
+    });
+    for (let count = 0; count < 10; count += 1) expect(await results(server.endpoint, sessions)).toEqual(["ok", "InvalidToken"]);
+    expect((await signIn("pod:b")).outcome).toBe("oidc=pod%3Ab");
+    using gateway = await server.addGateway(old);
+    expect(await results(gateway.endpoint, [server, sessions[0]])).toEqual(["ok", "InvalidAccessKeyId"]);
+  }
+  {
+    await using server = await start(root, [], old);
+    const user = await server.run(old, "user", "add", "anna", "--policy", "readwrite", "--json").json();
+    expect(await results(server.endpoint, [user, sessions[0]])).toEqual(["ok", "InvalidAccessKeyId"]);
+  }
+  // Without its certificate authority, the provider is as good as down.
+  await using server = await start(root, [], builtBinary(), variables);
+  expect(await results(server.endpoint, sessions)).toEqual(["ok", "InvalidToken"]);
+  expect((await assume(server.endpoint, remote.token())).outcome).toMatch(/^IDPCommunicationError.*certificate/);
+  expect(server.said()).toContain("an OpenID Connect provider failed");
+  expect(await server.run(builtBinary(), "doctor").nothrow().text()).toContain("The provider oidc cannot be used");
+});
+
+test.if(LONG)("a new gateway signs people in while the servers are still those of release 0.4.0", async () => {
+  const dir = newDir();
+  using remote = await providerWithTls(dir);
+  const file = join(dir, "oidc.toml");
+  writeFileSync(file, `[sso]\nissuer = "${remote.issuer}"\nclient-id = "qdfs"\npolicy-claim = "policy"`);
+  await using server = await start(newDir(), [], releaseOf(FIFTH_RELEASE.commit));
+  using gateway = await server.addGateway(builtBinary(), { QDFS_OIDC: file, NODE_EXTRA_CA_CERTS: join(dir, "CAs/cert") });
+  const session = await assume(gateway.endpoint, remote.token());
+  expect(session.outcome).toBe("sso=alice-id");
+  expect(await tryKey(gateway.endpoint, session)).toBe("ok");
+  expect(await server.run(builtBinary(), "user", "revoke", "sso", "-q").text()).toBe("");
+  expect(await tryKey(gateway.endpoint, session)).toBe("InvalidToken");
+});
