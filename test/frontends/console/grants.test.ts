@@ -150,7 +150,7 @@ test("a save of the policy does not publish a bucket again that is made private 
 
 test("a user that may list nothing is told where it can upload", async () => {
   const scanner = await served.signIn("scanner");
-  for (const path of ["/team", "/team/inbox"])
+  for (const path of ["/", "/team", "/team/inbox"])
     expect((await scanner.call("GET files", { path })).json.message).toMatch(
       /^You may not see .* You can upload into "team\/inbox"/,
     );

@@ -51,6 +51,8 @@ interface Granted {
   readonly permission: RequiredPermission;
 }
 
+const TO_LIST_BUCKETS = { action: "ListAllMyBuckets", bucket: "", key: "" } as const;
+
 export class SignedInUser implements Principal {
   readonly rights: Rights;
   readonly by: string;
@@ -77,7 +79,7 @@ export class SignedInUser implements Principal {
         const { granting, limiting } = await this.#policiesFor(bucket);
         return [...granting, ...limiting].flatMap(({ statements }) => statements);
       },
-      visibleBuckets: () => this.#authorizer(caller, { action: "ListAllMyBuckets", bucket: "", key: "" }).visibleBuckets(),
+      visibleBuckets: () => this.#plainly(TO_LIST_BUCKETS, this.#authorizer(caller, TO_LIST_BUCKETS).visibleBuckets()),
       guarded: (change, hasRight) => this.#guarded(change, hasRight),
       authorizerFor: (need) => this.#authorizer(caller, need, need),
     };
@@ -85,10 +87,7 @@ export class SignedInUser implements Principal {
 
   async accessFor([first, ...others]: Needs): Promise<PermittedAccess> {
     const caller = await this.#parts.current();
-    const permit = (need: Need): Promise<Granted> =>
-      this.#permit(caller, need).catch(async (error: unknown) => {
-        throw isDenial(error) && messageOf(error) !== MOVED_AWAY ? await plainRefusal(this.rights, need, error) : error;
-      });
+    const permit = (need: Need): Promise<Granted> => this.#plainly(need, this.#permit(caller, need));
     const granted: [Granted, ...Granted[]] = [await permit(first)];
     for (const need of others) granted.push(await permit(need));
     const [{ access }] = granted;
@@ -104,6 +103,13 @@ export class SignedInUser implements Principal {
         if (isRead(permission.action) && nameOf(permission) === path) authorizer.requireJudged(permission, version);
     };
     return { ...access, requireJudged };
+  }
+
+  /** If the authorizer refuses the work, the error is worded for a person. */
+  #plainly<Result>(need: Need, work: Promise<Result>): Promise<Result> {
+    return work.catch(async (error: unknown) => {
+      throw isDenial(error) && messageOf(error) !== MOVED_AWAY ? await plainRefusal(this.rights, need, error) : error;
+    });
   }
 
   async #allows(need: Need): Promise<boolean> {
@@ -124,6 +130,7 @@ export class SignedInUser implements Principal {
 
   async #policiesFor(bucket: string): Promise<UserRights> {
     const { caller, authority } = this.#parts;
+    if (bucket === "") return caller.policies;
     const { granting, limiting } = caller.policies;
     const statements =
       (await authority.owners.gateway.policies.of(bucket))?.statements.filter((one) => bindsCaller(one, caller)) ?? [];
