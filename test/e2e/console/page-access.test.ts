@@ -18,6 +18,8 @@ async function inspect(page: Page): Promise<void> {
   for (const width of [390, 1280]) {
     await page.setViewportSize({ width, height: 800 });
     expect(await isTooWide(page)).toBe(false);
+    for (const dialog of await page.getByRole("dialog").all())
+      expect(await dialog.evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0);
   }
   expect(await flawsOf(page)).toEqual([]);
 }
@@ -92,6 +94,9 @@ test.if(LONG && BROWSER !== undefined)(
     await inspect(page);
     await page.getByRole("link", { name: "plans/2030/" }).click();
     await page.getByRole("link", { name: "q1.txt" }).waitFor();
+    await go("files/team/press%20kit");
+    await page.getByRole("checkbox", { name: "news.txt" }).check();
+    for (const name of ["Move", "Parent folder", "plans/2030/", "Cancel"]) await press(name);
 
     await go("keys");
     await press("Add service account");
