@@ -1,4 +1,5 @@
 /** Runs `qdfs backup --to`, prints its result, and records it in the store. */
+
 import { existsSync } from "node:fs";
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
@@ -8,10 +9,11 @@ import { formatCount, formatDuration, formatFiles, formatSize } from "../../core
 import type { Runtime } from "../../core/ports.ts";
 import { type BackupRun, recordBackupRun } from "../../frontends/buckets/backup-runs.ts";
 import { Backup } from "../../host/backup/format/backup.ts";
-import { numberOf, type Pin, type Problem } from "../../host/backup/format/records.ts";
+import { LOCKS, numberOf, type Pin, type Problem } from "../../host/backup/format/records.ts";
 import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
 import { type Saved, saveStore, UNCONFIRMED_RESTORE } from "../../host/backup/save/save.ts";
+import { reportingProgress, STALL_MS, STALLED } from "../../host/backup/target/stall.ts";
 import type { Target } from "../../host/backup/target/target.ts";
 import { concernsAllFiles } from "../../host/local/local-failure.ts";
 import type { Output } from "../output/output.ts";
@@ -31,7 +33,10 @@ export interface BackupRequest {
 }
 
 /** @throws QdfsError VIOLATION if the new generation is incomplete */
-export async function backUpStore(client: Client, output: Output, request: BackupRequest): Promise<Exit> {
+export async function backUpStore(client: Client, output: Output, asked: BackupRequest): Promise<Exit> {
+  const onProgress = startWatchdog(output);
+  // A run that hangs may still renew its lock, so that does not count as progress.
+  const request = { ...asked, locate: async () => reportingProgress(await asked.locate(), LOCKS, onProgress) };
   const runtime = realRuntime("quiet");
   const startedAtMs = runtime.clock.wallMs();
   const record = (run: Pick<BackupRun, "problem" | "pinned">): Promise<void> =>
@@ -54,6 +59,19 @@ export async function backUpStore(client: Client, output: Output, request: Backu
   printResult(output, saved);
   if (problem === undefined) return Exit.DONE;
   throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
+}
+
+/**
+ * A run that hangs would keep all later ones out. The server that has started this one takes empty lines as heartbeats, and can
+ * stop it even if it is frozen. Any other run stops itself. Returns the function that reports progress.
+ */
+function startWatchdog(output: Output): () => void {
+  if (process.env.QDFS_BACKUP_HEARTBEAT) return () => void process.stdout.write("\n");
+  const watchdog = setTimeout(() => {
+    warn(output, STALLED);
+    process.kill(process.pid, "SIGTERM");
+  }, STALL_MS).unref();
+  return () => void watchdog.refresh();
 }
 
 async function create(client: Client, runtime: Runtime, output: Output, { locate, keyFile }: BackupRequest): Promise<Backup> {

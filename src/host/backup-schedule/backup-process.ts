@@ -1,4 +1,5 @@
 /** Runs `qdfs backup` as a child process, so that a hung target or a crash cannot harm the server. */
+import { STALL_MS, STALLED } from "../backup/target/stall.ts";
 import { Child } from "../supervisor/child.ts";
 import { programArguments } from "../supervisor/own-program.ts";
 import { runningExecutable } from "../supervisor/running-executable.ts";
@@ -11,17 +12,22 @@ export interface BackupProcess {
   /** The cluster's address, or its administrator's token. */
   readonly address: string;
   readonly signal: AbortSignal;
+  /** The command that starts qdfs. The default is this program. */
+  readonly program?: readonly string[];
+  /** The child is stopped when it has made no progress for this long. */
+  readonly stallMs?: number;
   say(line: string): void;
 }
 
 /** Returns why the backup has failed, or undefined if it has succeeded. */
-export async function runBackupProcess({ flags, address, signal, say }: BackupProcess): Promise<string | undefined> {
+export async function runBackupProcess(options: BackupProcess): Promise<string | undefined> {
+  const { flags, address, signal, say, program = [runningExecutable(), ...programArguments()], stallMs = STALL_MS } = options;
   if (signal.aborted) return "the server is stopping";
   let failure: string | undefined;
-  const child = new Child([runningExecutable(), ...programArguments(), "backup", ...flags], {
+  const child = new Child([...program, "backup", ...flags], {
     // The token is not an argument, because other users of the machine can see those.
-    env: { ...process.env, QDFS_SUPERNODE: address, QDFS_SUPERNODE_FILE: "" },
-    stdout: say,
+    env: { ...process.env, QDFS_SUPERNODE: address, QDFS_SUPERNODE_FILE: "", QDFS_BACKUP_HEARTBEAT: "1" },
+    stdout: (line) => (line === "" ? watchdog.refresh() : say(line)),
     stderr: (line) => {
       failure = /^qdfs: [A-Z_]+: (.*)/.exec(line)?.[1] ?? failure;
       say(line.replace(/^qdfs: /, ""));
@@ -33,9 +39,16 @@ export async function runBackupProcess({ flags, address, signal, say }: BackupPr
     child.kill("SIGTERM");
     setTimeout(() => abandoned.resolve("SIGKILL"), STOP_GRACE_MS).unref();
   };
+  let hasStalled = false;
+  const watchdog = setTimeout(() => {
+    hasStalled = true;
+    stop();
+  }, stallMs);
   signal.addEventListener("abort", stop);
   const cause = await Promise.race([child.exited, abandoned.promise]);
+  clearTimeout(watchdog);
   signal.removeEventListener("abort", stop);
   child.kill("SIGKILL");
-  return child.exitCode === 0 ? undefined : (failure ?? `the backup process ended with ${cause}`);
+  if (child.exitCode === 0) return undefined;
+  return hasStalled ? STALLED : (failure ?? `the backup process ended with ${cause}`);
 }

@@ -1,8 +1,10 @@
 /** `qdfs backup --to` with real servers, disks and buckets. */
+
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readdirSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../../src/core/base/errors.ts";
+import { runBackupProcess } from "../../../../src/host/backup-schedule/backup-process.ts";
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
 import { builtBinary, fails, PATIENCE_MS, putText, startCluster, until } from "../../../e2e/harness.ts";
 import { FIFTH_RELEASE, releaseOf } from "../../../e2e/old-release.ts";
@@ -82,6 +84,19 @@ describe.if(LONG)("qdfs backup --to", () => {
     await Bun.spawn(command, { terminal, env: { ...process.env, TERM: "xterm" } }).exited;
     await until(() => screen.includes("would restore"), "the summary");
     expect(screen).toContain("\u001b[2Kgeneration 1");
+  });
+
+  test("a scheduled run sends heartbeats, and one that hangs is stopped, so that the next one succeeds", async () => {
+    const to = temporary();
+    await backup("--to", to, "--init", "--plain");
+    expect((await store.ok(["backup", "--to", to], { env: { QDFS_BACKUP_HEARTBEAT: "1" } })).stdout.toString()).toStartWith("\n");
+    const hung = join(to, "generations/00000003-0000000000000000");
+    Bun.spawnSync(["mkfifo", hung]);
+    const { signal } = new AbortController();
+    const options = { program: [builtBinary()], flags: ["--to", to], address: store.address, signal, say() {} };
+    expect(await runBackupProcess({ ...options, stallMs: 3_000 })).toContain("no progress");
+    await Bun.file(hung).delete();
+    expect(await runBackupProcess(options)).toBeUndefined();
   });
 
   test("SIGTERM releases the lock", async () => {

@@ -1,0 +1,24 @@
+/** Tells a backup that hangs from one that is slow. A healthy run of any length keeps reading and writing its target. */
+import type { Target } from "./target.ts";
+
+/** This is several times as long as a pack takes on the slowest supported line. */
+export const STALL_MS: number = 60 * 60_000;
+export const STALLED = "the backup has made no progress for an hour, so it was stopped; check its target";
+
+/** Returns the same target, which calls `onProgress` after each operation outside the folder `ignored`. */
+export function reportingProgress(target: Target, ignored: string, onProgress: () => void): Target {
+  const done = <Result>(name: string, result: Result): Result => {
+    if (!name.startsWith(ignored)) onProgress();
+    return result;
+  };
+  const methods: Omit<Target, "address"> = {
+    create: () => target.create(),
+    put: async (name, bytes) => done(name, await target.put(name, bytes)),
+    get: async (name, range) => done(name, await target.get(name, range)),
+    delete: async (name) => done(name, await target.delete(name)),
+    async *list(folder) {
+      for await (const file of target.list(folder)) yield done(folder, file);
+    },
+  };
+  return Object.assign(Object.create(target), methods);
+}
