@@ -2,15 +2,18 @@
  * Restores a generation into a running store. Every refusal comes before the first write. Keys and users are written first, then
  * policies and bucket settings, and files last, so that no file is ever less protected than it will be in the end.
  */
+
 import type { Client } from "../../../client/client.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { isMarker, markerOf } from "../../../core/base/register-name.ts";
-import { Buckets, requireComplete } from "../../../frontends/buckets/buckets.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { hasPausedRules } from "../../../frontends/buckets/paused-rules.ts";
 import { readSnapshot } from "../../../frontends/iam/users/account.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
+import { completeNames } from "../settings/complete-names.ts";
 import { type IdentityPlan, planIdentities, restoreIdentities } from "../settings/identities.ts";
 import { bucketIn, type Placement } from "../settings/placement.ts";
 import { type BucketPlan, planBucket, type Stores } from "../settings/plan-buckets.ts";
@@ -47,7 +50,7 @@ export interface RestoreResult extends Readonly<FileCounts> {
 
 /**
  * What cannot be restored goes to `events.fail`, and the rest continues.
- * @throws QdfsError NOT_FOUND, ACCESS_DENIED; WRONG_STATE: nothing was written. BucketError ServiceUnavailable
+ * @throws QdfsError NOT_FOUND, ACCESS_DENIED; WRONG_STATE: nothing was written; CLUSTER_WAITING
  */
 export async function restoreStore(
   admin: Administrator,
@@ -84,7 +87,7 @@ export async function restoreStore(
       },
     );
   const buckets = new Map(plans.map(({ name, settings }) => [name, settings]));
-  const isEmpty = !(await hasFiles(client, placement.to));
+  const isEmpty = !(await hasFiles(client, runtime, placement.to));
   const files = new FileRestore({ ...source, client, runtime, placement, buckets, isEmpty, overwrite, dryRun, events });
   await files.requireNothingExpires();
 
@@ -144,14 +147,13 @@ async function planBuckets(stores: Stores, source: Source, placement: Placement)
 /** Whether the store has no files, has never had users, and has no keys but those that an interrupted restore may have added. */
 async function isUnused({ client, runtime, saved, present }: Stores): Promise<boolean> {
   if (!present.keys.every((key) => saved.keys.some(({ accessKey }) => accessKey === key.accessKey))) return false;
-  return (await readSnapshot(client, runtime)).version === undefined && !(await hasFiles(client, ROOT));
+  return (await readSnapshot(client, runtime)).version === undefined && !(await hasFiles(client, runtime, ROOT));
 }
 
 /** Deleted files count, and the directories of buckets do not. */
-async function hasFiles(client: Client, prefix: Path): Promise<boolean> {
+async function hasFiles(client: Client, runtime: Runtime, prefix: Path): Promise<boolean> {
   for (let after = ""; ; ) {
-    const { entries, more, incomplete } = await client.names(prefix, { after, deleted: true, limit: 100 });
-    requireComplete(incomplete);
+    const { entries, more } = await completeNames(client, runtime, prefix, { after, deleted: true, limit: 100 });
     if (entries.some(({ name }) => name !== `/${bucketIn(name)}/`)) return true;
     if (!more) return false;
     after = entries.at(-1)?.name ?? after;

@@ -159,7 +159,7 @@ async function writeFiles(
     interrupted: (await interruptedLists(backup, number)).map((found) => new EarlierLines(backup, found, warn)),
   };
   const merge = new Merge({ client, lock, stored, packs, lists, progress, onProblem, ...earlier });
-  await merge.run(listStore(client, settings.buckets));
+  await merge.run(listStore(client, runtime, settings.buckets));
   if (epochOf(await client.refreshMap()) !== epoch)
     throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");
 

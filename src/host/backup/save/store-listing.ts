@@ -1,10 +1,11 @@
 /** Lists the files that a backup saves, each with a stamp that stays the same only while its line would. */
 import type { Client } from "../../../client/client.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
+import type { Runtime } from "../../../core/ports.ts";
 import type { ClusterMap, NameEntry, NamePage } from "../../../core/wire/messages.ts";
 import { hasBegun } from "../../../frontends/buckets/versions.ts";
 import { sha256Of } from "../format/backup.ts";
+import { completeNames } from "../settings/complete-names.ts";
 import { type SavedBucket, settingsOf } from "../settings/saved-settings.ts";
 import { topDirectoryOf } from "./losses.ts";
 
@@ -23,7 +24,11 @@ export function epochOf({ clusterId, restored, restoredBy }: ClusterMap): string
 }
 
 /** Yields pages in the order of paths, and fetches one ahead. @throws QdfsError CLUSTER_WAITING if a page may lack files */
-export async function* listStore(client: Client, buckets: readonly SavedBucket[]): AsyncGenerator<readonly ListedFile[]> {
+export async function* listStore(
+  client: Client,
+  runtime: Runtime,
+  buckets: readonly SavedBucket[],
+): AsyncGenerator<readonly ListedFile[]> {
   // The periods decide which versions are visible, and with which IDs.
   const scopeOf = (periods: Periods) => ({
     periods,
@@ -38,10 +43,9 @@ export async function* listStore(client: Client, buckets: readonly SavedBucket[]
     return { entry, periods, stamp: entry.stamp ? `${hash} ${entry.stamp} ${entry.writtenAtMs} ${entry.checksum}` : "" };
   };
   const pageAfter = (after = ""): Promise<NamePage> =>
-    client.names("/", { after, limit: PAGE_NAMES, deleted: true, stamps: true });
+    completeNames(client, runtime, "/", { after, limit: PAGE_NAMES, deleted: true, stamps: true });
   for (let next: Promise<NamePage> | undefined = pageAfter(); next !== undefined; ) {
-    const { entries, more, incomplete }: NamePage = await next;
-    if (incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of files is incomplete: ${incomplete}`);
+    const { entries, more }: NamePage = await next;
     next = more ? pageAfter(entries.at(-1)?.name) : undefined;
     next?.catch(() => {}); // the next round throws it
     yield entries.map(listed).filter(({ entry, periods }) => !entry.deleted || hasBegun(periods, entry.writtenAtMs));

@@ -1,7 +1,7 @@
 /** Reads the buckets' settings and policies, the users and the S3 keys of a running store, in the form that a backup saves. */
+
 import type { Client } from "../../../client/client.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
 import { isOpen, isRootAccount, isUsersAccount } from "../../../core/cluster/accounts.ts";
 import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
 import { OPEN_USERS_AUTHOR } from "../../../core/cluster/user-authors.ts";
@@ -14,6 +14,7 @@ import { isAuthor, Policies, type StoredPolicy } from "../../../frontends/iam/po
 import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { readSnapshot } from "../../../frontends/iam/users/account.ts";
 import { exportFile } from "../../../frontends/iam/users/export-file.ts";
+import { completeNames } from "./complete-names.ts";
 import type { SavedBucket, SavedKey, SavedPolicy, SavedSettings } from "./saved-settings.ts";
 
 const BOUNDS = { count: 16, weight: Number.POSITIVE_INFINITY };
@@ -26,6 +27,7 @@ export interface StoreSettings {
 
 /** @throws QdfsError ACCESS_DENIED: the client is not an admin; CORRUPT; CLUSTER_WAITING: the list of buckets is incomplete */
 export async function readStoreSettings(client: Client, runtime: Runtime): Promise<StoreSettings> {
+  const directories = await topDirectories(client, runtime); // this comes first, because it waits for a starting server
   const listed = await new S3Keys(client, runtime).list();
   const isSecure = !isOpen(client.map);
   const valid = listed.filter(({ untilMs, expired }) => !expired && (untilMs === 0 || client.timeMs() <= untilMs));
@@ -51,7 +53,7 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
     const [settings, policy] = await Promise.all([stored.readSettings(name), policies.of(name)]);
     if (settings !== undefined) buckets.push({ name, settings: savedPart(settings), policy: policy && savedPolicy(policy) });
   };
-  await inParallel(await topDirectories(client), BOUNDS, () => 1, readBucket);
+  await inParallel(directories, BOUNDS, () => 1, readBucket);
 
   const settings: SavedSettings = {
     isSecure,
@@ -87,11 +89,10 @@ async function withSecrets(client: Client, listed: readonly ListedKey[]): Promis
 }
 
 /** Deleted directories are included, because `qdfs rm -r` leaves a bucket's settings, its policy and its S3 versions. */
-async function topDirectories(client: Client): Promise<readonly string[]> {
+async function topDirectories(client: Client, runtime: Runtime): Promise<readonly string[]> {
   const names: string[] = [];
   for (let after = "", more = true; more; ) {
-    const page = await client.names("/", { delimiter: "/", deleted: true, after });
-    if (page.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of buckets is incomplete: ${page.incomplete}`);
+    const page = await completeNames(client, runtime, "/", { delimiter: "/", deleted: true, after });
     for (const { name } of page.entries) if (/^\/[^/]+\/$/.test(name)) names.push(name.slice(1, -1));
     more = page.more;
     after = page.entries.at(-1)?.name ?? after;

@@ -172,3 +172,15 @@ test("a wrong key, a newer format, a forged plain header and a damaged one each 
   await target.delete("qdfs-backup-copy.json");
   expect(await openWith('{"format":1,"id":"","key":null}')).toStartWith("WRONG_KEY");
 });
+
+test("a run waits for listings that are incomplete at first, as after a restart", async () => {
+  const site = await openSite();
+  await site.put("/a", "a");
+  const tries = { buckets: 0, files: 0 };
+  site.intercept("names", async (original, prefix, options) => {
+    const isEarly = options?.deleted && tries[options.stamps ? "files" : "buckets"]++ < 3;
+    return { ...(await original(prefix, options)), ...(isEarly && { entries: [], incomplete: "dn-1 is down" }) };
+  });
+  await site.save();
+  expect(await site.contents()).toEqual({ "/a": ["a"] });
+});
