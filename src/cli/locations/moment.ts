@@ -89,7 +89,8 @@ export class Moment {
   }
 
   /**
-   * The version that a file had. `PATH@3` can only be a literal name here. `instead` is the advice if the path was a directory.
+   * The version that a file had. `instead` is the advice if the path was a directory. Unless `PATH@3` was a literal name, the
+   * time overrides its number, because scripts written for earlier releases may pass both.
    * @throws QdfsError NOT_FOUND, BAD_USAGE
    */
   async file(typed: TypedFile, instead: string): Promise<TypedFile & { readonly stored: Version }> {
@@ -98,7 +99,10 @@ export class Moment {
     const { version, isDropped, isUncertain } = await this.store.client.versionAtTime(path, this.atMs);
     if (isUncertain) await this.sayUncertain(path);
     if (version !== undefined) return { path, version: version.version, stored: version };
-    if (typed.version !== 0 && !isDropped) throw new QdfsError("BAD_USAGE", `${path}: give either a version or --at`, { path });
+    if (typed.version !== 0 && !isDropped) {
+      this.#output.warning(`${typedName(typed.path)}: --at overrides @${typed.version}`, { ignoredVersion: typed.version });
+      return await this.file({ path: typed.path, version: 0 }, instead);
+    }
     if (await this.#wasDirectory(path).catch(ignoreFailure))
       throw new QdfsError("BAD_USAGE", `${path} is a directory at that time: ${instead}`, { path });
     const isExact = await this.check(path);

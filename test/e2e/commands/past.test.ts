@@ -75,7 +75,8 @@ test.if(LONG)("patterns, and whether a name is a file or a directory, refer to t
   expect(await textOf("get", at, "/then/*.txt", "-")).toBe("a.txt");
   expect((await cluster.run(["ls", at, "/then/later"])).exit).toBe(3);
   expect((await cluster.run(["get", at, "/then/dir", "-"])).stderr).toContain("use -r");
-  expect((await cluster.run(["get", at, "/then/a.txt@1", "-"])).stderr).toContain("either a version or --at");
+  const both = await cluster.ok(["get", at, "/then/a.txt@3", "-"]);
+  expect([both.stdout.toString(), both.stderr]).toEqual(["a.txt", expect.stringContaining("--at overrides @3")]);
 
   expect((await cluster.ok(["cp", "-r", at, "/then", "/copy"])).stderr).toContain("may be missing");
   await cluster.ok(["cp", at, "/then/file", "/copy/single"]);
