@@ -1,4 +1,4 @@
-/** Cross-origin resource sharing (CORS): the rules that say which web pages may use a bucket. */
+/** Cross-origin resource sharing (CORS): the rules that say which web pages may use a bucket and its views. */
 
 import type { CorsRule } from "../../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
@@ -8,6 +8,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import { requireXmlText } from "../../s3-protocol/xml-shape.ts";
 import type { Call, S3Response } from "./call.ts";
+import type { Views } from "./views.ts";
 
 const RULES_MAX = 100;
 const METHODS = ["GET", "PUT", "HEAD", "POST", "DELETE"];
@@ -50,13 +51,14 @@ function grant({ origins, exposed }: CorsRule, origin: string): Record<string, s
 /** The CORS headers of an answer. Without them, the browser hides the answer from the web page. */
 export async function corsHeaders(
   buckets: Buckets,
+  views: Views,
   { method, bucket, headers }: S3Request,
   origins: readonly string[] = [],
 ): Promise<Record<string, string>> {
   const origin = headers.get("origin");
   if (origin === undefined) return {};
   // The request may be about to create the bucket.
-  const { cors = [] } = (bucket === "" ? undefined : await buckets.settings(bucket)) ?? {};
+  const { cors = [] } = (bucket === "" ? undefined : await buckets.settings(await views.bucketBehind(bucket))) ?? {};
   const rule = ruleFor(rulesOr(cors, origins), origin, method, []);
   return rule === undefined ? {} : grant(rule, origin);
 }
@@ -64,12 +66,14 @@ export async function corsHeaders(
 /** Answers a preflight request, which browsers never sign. @throws S3Error AccessForbidden */
 export async function preflight(
   buckets: Buckets,
-  { bucket, headers }: S3Request,
+  views: Views,
+  { bucket: name, headers }: S3Request,
   origins: readonly string[] = [],
 ): Promise<S3Response> {
   const origin = headers.get("origin") ?? "";
   const method = headers.get("access-control-request-method") ?? "";
   const wanted = namesIn(headers.get("access-control-request-headers")).filter((name) => name !== "");
+  const bucket = await views.bucketBehind(name);
   // With the gateway's origins, a page may also create a bucket, or learn that it is missing.
   const settings = bucket === "" ? undefined : await (origins.length > 0 ? buckets.settings(bucket) : buckets.require(bucket));
   const rule = ruleFor(rulesOr(settings?.cors ?? [], origins), origin, method, wanted);

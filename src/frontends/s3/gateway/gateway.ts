@@ -218,7 +218,8 @@ export class Gateway {
         return recorded(await this.#answerAdmin(this.#admin, request, body, peer, requestId, record, onAccepted));
       // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
       // bucket.
-      if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.gateway.buckets, request, this.#parts.corsOrigins);
+      if (method !== "OPTIONS")
+        cors = await corsHeaders(this.#owners.gateway.buckets, this.#views, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
       const mayWriteObjects = method !== "GET" && method !== "HEAD" && !changesSettings(request);
       if (mayWriteObjects) release = this.#parts.client.cacheGroup?.hold();
@@ -275,7 +276,8 @@ export class Gateway {
     const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
     const owners = this.#owners;
-    if (request.method === "OPTIONS") return await preflight(owners.gateway.buckets, request, this.#parts.corsOrigins);
+    if (request.method === "OPTIONS")
+      return await preflight(owners.gateway.buckets, this.#views, request, this.#parts.corsOrigins);
     const nowMs = signingTimeMs(runtime.clock);
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
       verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, requiredRegion),

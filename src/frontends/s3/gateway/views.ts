@@ -80,6 +80,11 @@ export class Views {
     return { ...request, sourceAtMs: view.atMs, headers: new Map(request.headers).set(SOURCE, uriEncoded(source, "/")) };
   }
 
+  /** The real bucket that a name refers to. */
+  async bucketBehind(name: string): Promise<string> {
+    return (parseViewName(name) && (await this.#viewNamed(name)))?.bucket ?? name;
+  }
+
   /** Earlier releases allowed buckets with such names, and these stay what they are. */
   async #viewNamed(name: string): Promise<View | undefined> {
     if (!isViewName(name) || (await this.#existing.get(name, () => this.#exists(name)))) return undefined;

@@ -74,6 +74,17 @@ test("a view has the listing, bytes, metadata and tags of its time", async () =>
   for (const key of ["later/a", "before/a", "never"]) expect((await send("GET", `${view}/${key}`)).code).toBe("NoSuchKey");
 });
 
+test("the CORS rules of a bucket apply to its views", async () => {
+  await using _ = await withSettings({ cors: [{ origins: ["https://app.test"], methods: ["GET"], headers: [], exposed: [] }] });
+  for (const method of ["OPTIONS", "GET"]) {
+    const allowed = async (origin: string) => {
+      const { headers } = await send(method, `${view}/same`, { headers: { origin, "access-control-request-method": "GET" } });
+      return headers["access-control-allow-origin"];
+    };
+    expect([await allowed("https://app.test"), await allowed("https://other.test")]).toEqual(["https://app.test", undefined]);
+  }
+});
+
 test("a view looks unversioned, and is not listed", async () => {
   expect((await must("GET", view, { query: { versioning: "" } })).text).not.toContain("Enabled");
   for (const query of [{}, { versionId: "null" }, { tagging: "" }])
