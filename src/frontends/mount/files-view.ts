@@ -2,14 +2,19 @@
 
 import type { Client } from "../../client/client.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { baseName, joinPath } from "../../core/base/path.ts";
 import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
-import type { Log } from "../../core/ports.ts";
+import type { WindowClocks } from "../../core/cluster/retention/window.ts";
+import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { Log, Runtime } from "../../core/ports.ts";
 import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { Recent } from "../buckets/recent.ts";
+import { coverageOf, type PastStore } from "../past/coverage.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
 import type { MountOptions } from "./types.ts";
@@ -22,12 +27,16 @@ export class FilesView implements View {
   readonly #catalogue: Catalogue;
   readonly #options: MountOptions;
   readonly #log: Log;
+  readonly #store: PastStore;
+  readonly #clocks: Recent<WindowClocks | undefined>;
 
-  constructor(client: Client, catalogue: Catalogue, options: MountOptions, log: Log) {
+  constructor(client: Client, catalogue: Catalogue, options: MountOptions, runtime: Runtime) {
     this.#client = client;
     this.#catalogue = catalogue;
     this.#options = options;
-    this.#log = log;
+    this.#log = runtime.log;
+    this.#store = { client, runtime, buckets: new Buckets(client, runtime) };
+    this.#clocks = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
     this.isWritable = !options.isReadOnly && options.atMs === undefined;
   }
 
@@ -127,16 +136,23 @@ export class FilesView implements View {
     }
     const listing = this.#client.past(directory, atMs);
     for await (const { path, past, isDropped } of listing)
-      if ((past !== undefined || isDropped) && path !== directory) return true;
+      if (path !== directory && (past !== undefined || (isDropped && !(await this.#isExact(path, atMs))))) return true;
     if (listing.incomplete !== "")
       throw new MountError("EIO", `the listing of ${directory} is incomplete: ${listing.incomplete}`);
     return false;
+  }
+
+  /** Inside the window of its bucket, a gap in a file's history is older than the mount's time, and hides nothing. */
+  async #isExact(name: Path, atMs: number): Promise<boolean> {
+    const clocks = await this.#clocks.get("", () => this.#client.clocks().catch(ignoreFailure));
+    return clocks !== undefined && (await coverageOf(this.#store, name, atMs, clocks)).doubt === "";
   }
 
   async #version(name: Path): Promise<Version | undefined> {
     const { atMs } = this.#options;
     if (atMs === undefined) return await this.#client.head(name);
     const { version, isDropped, isUncertain } = await this.#client.versionAtTime(name, atMs);
+    if ((isDropped || isUncertain) && (await this.#isExact(name, atMs))) return version;
     if (isDropped) this.#log.warn("left out, because its version of that time is not kept any more", { path: name });
     if (isUncertain) this.#log.warn("a version that is no longer kept may have been current at that time", { path: name });
     return version;

@@ -36,9 +36,9 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
   const { runtime, spool, kernel } = ports;
   const sharesLocks = options.sharesLocks === true && !options.isReadOnly;
   const client: Client = sharesLocks ? ports.client.fenced((path) => locks?.fenceOf(path)) : ports.client;
-  const { clock, log } = runtime;
+  const { clock } = runtime;
   const catalogue = new Catalogue(client, runtime, options.timeoutMs);
-  const root = await findRoot(new FilesView(client, catalogue, options, log), options);
+  const root = await findRoot(new FilesView(client, catalogue, options, runtime), options);
   const tree = new Tree(
     { client, runtime, clock, kernel, catalogue, options, spool, space: new DraftSpace(spool), by: options.by },
     root,
