@@ -86,6 +86,7 @@ import { type Stat, stat } from "./files/stat.ts";
 import { findVersion, removeVersion, versionsOf } from "./files/versions.ts";
 import { watch } from "./files/watch.ts";
 import type {
+  DiscardOptions,
   LockOptions,
   NamesOptions,
   ObjectCopyOptions,
@@ -285,7 +286,7 @@ export class Client implements FileClient {
    * Permanently deletes one version. If it was the current one, the previous version becomes current again. @throws QdfsError
    * NOT_FOUND: it is not kept; VERSION_DIFFERS: another operation created the version with this number; NOT_ALLOWED: it is locked
    */
-  async removeVersion(path: string, version: VersionId, options: LockOptions = {}): Promise<ChangeResult> {
+  async removeVersion(path: string, version: VersionId, options: DiscardOptions = {}): Promise<ChangeResult> {
     return await traced(this.#ports, "remove version", path, (ports) =>
       removeVersion(ports, checkedName(path), version, this.#with(options)),
     );

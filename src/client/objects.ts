@@ -83,6 +83,11 @@ export interface LockOptions extends ChangeOptions {
   readonly bypass?: boolean;
 }
 
+export interface DiscardOptions extends LockOptions {
+  /** Fail with ACCESS_DENIED if the bucket keeps its past. This is for callers who cannot read or move its window. */
+  readonly sparesWindow?: boolean;
+}
+
 /** One version of a file. `random` is the id of the operation that created it. */
 export interface VersionId {
   readonly version: number;

@@ -386,6 +386,11 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
   switch (refusal) {
     case "WRONG_STATE":
       return change.lease || change.fence?.length ? leaseGone(path) : notArrived(path);
+    case "ACCESS_DENIED":
+      return new QdfsError(refusal, `the bucket of ${path} keeps its past (--keep), and this token cannot move its window`, {
+        path,
+        hint: "delete the version with a token for the whole bucket",
+      });
     case "ALREADY_EXISTS":
       return alreadyExists(path, version);
     case "VERSION_DIFFERS":

@@ -9,7 +9,7 @@ import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { archivedBelow, archivedCount, fromArchive, isArchived, archivedAt as numberAt } from "../../core/register/archived.ts";
 import { isLive, keptVersion } from "../../core/register/head.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
-import type { LockOptions, VersionId } from "../objects.ts";
+import type { DiscardOptions, VersionId } from "../objects.ts";
 import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
@@ -92,14 +92,14 @@ export async function removeVersion(
   ports: MutatePorts & LevelPorts,
   path: Path,
   { version, random }: VersionId,
-  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false, by }: LockOptions,
+  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false, sparesWindow, by }: DiscardOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   await requireFeature(ports, "versioning", "single versions can be deleted");
   const done = await mutate(ports, {
     path,
-    change: { discard: { version, random, bypass, by: onlyUser(by) } },
+    change: { discard: { version, random, bypass, sparesWindow, by: onlyUser(by) } },
     ack: 0,
     budgetMs,
   });

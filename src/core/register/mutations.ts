@@ -6,6 +6,7 @@
 import { textBytes } from "../base/bytes.ts";
 import { assert, type ErrorCode } from "../base/errors.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/retention/locks.ts";
+import { isCovered, type Keep } from "../cluster/retention/mirror-keep.ts";
 import { keptFromMs, type Periods } from "../cluster/retention/versioning.ts";
 import { ARCHIVED_RANGES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
 import { plainExtents } from "../wire/extents.ts";
@@ -46,6 +47,8 @@ export interface ExternalLookups {
   readonly archived?: Version;
   /** The newest archived version. It becomes current if the last version in the head is discarded. */
   readonly recalled?: Version;
+  /** The setting of the window that a discard has asked to spare, if the bucket has one. */
+  readonly spared?: Keep | undefined;
 }
 
 /** The retention settings and the time that apply to a change of a file. */
@@ -218,6 +221,7 @@ function checkDiscard({ base, terms, lookups }: Context, { version, random, bypa
   const found = kept ?? lookups.archived;
   if (found !== undefined && found.operation.random !== random) return "VERSION_DIFFERS";
   if (found !== undefined && isLocked(found.headers, lockTimeMs(terms, found), bypass)) return "NOT_ALLOWED";
+  if (found !== undefined && lookups.spared !== undefined && isCovered(lookups.spared, found)) return "ACCESS_DENIED";
   // The limit on ranges never keeps an owner from undoing the latest change, which may be a deletion.
   if (kept === base.current) return undefined;
   const ranges = base.older?.archived ?? [];

@@ -535,6 +535,8 @@ export interface Discard {
   readonly bypass?: boolean;
   /** as in Amend */
   readonly by?: string;
+  /** refuse with ACCESS_DENIED if the bucket has a window (--keep) that covers it */
+  readonly sparesWindow?: boolean;
 }
 
 export interface Settle {

@@ -7,6 +7,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isArchivedName, isMultipart, USERS } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isKeeping, type Keep } from "../../core/cluster/retention/mirror-keep.ts";
 import { keptSinceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import { HEAD_BYTES_MAX } from "../../core/limits.ts";
@@ -125,11 +126,21 @@ export class Decider {
     this.recalled = isLast ? await archive.newest(this.#path, base) : undefined;
     const stored = await archive.stored(this.#path, version);
     const archived = stored && fromArchive(stored, version);
-    const decision = this.#with(base, { archived, recalled: this.recalled?.version });
+    const spared = discard.sparesWindow ? await this.#window() : undefined;
+    const decision = this.#with(base, { archived, recalled: this.recalled?.version, spared });
     if (decision.kind !== "revised" || stored === undefined) return decision;
     changes();
     const isLeftover = keptVersion(base, version) !== undefined;
     return (await archive.remove(this.#path, discard, stored, counter, isLeftover)) ? decision : "retry";
+  }
+
+  /** The bucket's `--keep`, if it has a window or may be about to open one. */
+  async #window(): Promise<Keep | undefined> {
+    const settings = await this.#parts.buckets.of(this.#path);
+    if (settings === undefined)
+      throw new QdfsError("QUORUM_UNAVAILABLE", `the settings of the bucket of ${this.#path} cannot be read`);
+    const { keep } = settings;
+    return isKeeping(keep, this.#writtenAtMs) && (keep?.isOwn || keep?.sinceMs !== undefined) ? keep : undefined;
   }
 
   #with(base: Head, besides: ExternalLookups, hasNoTrash = false): Decision {

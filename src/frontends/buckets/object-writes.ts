@@ -177,6 +177,18 @@ export async function refuseIfCopy({ buckets }: Store, rules: WriteRules, bucket
   throw readOnlyCopy();
 }
 
+/** Whether the client's token covers only a part of the file's bucket, and so cannot read its settings. */
+export async function areSettingsHidden({ buckets }: Store, path: string): Promise<boolean> {
+  const bucket = bucketOf(path);
+  try {
+    if (bucket !== undefined) await buckets.settings(bucket);
+    return false;
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    return true;
+  }
+}
+
 /**
  * Call this before a version or delete marker is deleted permanently. If it returns, older versions may be deleted, too (P63).
  * @throws BucketError AccessDenied: the version is current, or was superseded within the bucket's `--keep`

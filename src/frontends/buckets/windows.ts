@@ -8,7 +8,6 @@ import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
-import { shellCommand } from "../../core/base/shell.ts";
 import { isoTime } from "../../core/base/units.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
@@ -160,13 +159,16 @@ export class Windows {
     return await this.#client.purge(path, { ...options, onCutOff });
   }
 
-  /** Permanently deletes one version. If the window of its bucket needs that version, the window starts again. */
+  /**
+   * Permanently deletes one version. If the window of its bucket needs that version, the window starts again.
+   * @throws QdfsError ACCESS_DENIED: there is a window, and the token covers only a part of the bucket
+   */
   async discard(path: string, version: FileVersion, by: string, say: (text: string) => void): Promise<void> {
     const client = this.#client;
     const name = bucketOf(path) ?? "";
-    let isUnknown = false;
+    let sparesWindow = false;
     const keep = await this.#keepOf(name, () => {
-      isUnknown = hasFeature(client.map, "mirrorKeep");
+      sparesWindow = true;
     });
     // The DataNodes refuse to delete a locked version, and that must not cost the window.
     const isHarmless =
@@ -174,11 +176,8 @@ export class Windows {
       !isCovered(keep, version) ||
       isLocked(version.headers, client.timeMs() + CLOCK_AGREEMENT_MS, false) ||
       (await isSupersededAt({ client }, path, version, Math.max(keep.sinceMs ?? 0, client.timeMs() - keep.forMs)));
-    const remove = async (): Promise<void> => void (await client.removeVersion(path, storedId(version), { by }));
+    const remove = async (): Promise<void> => void (await client.removeVersion(path, storedId(version), { by, sparesWindow }));
     await (isHarmless ? remove() : this.rewriting(name, by, say, (beforeRewrite) => beforeRewrite().then(remove)));
-    if (!isUnknown) return;
-    const command = shellCommand`qdfs bucket set ${name} --restart-window`;
-    say(`this token cannot move the bucket's window. If the bucket has --keep, ask an administrator to run: ${command}`);
   }
 
   /** Undefined also outside the buckets, and for a token that covers only a part of the bucket and cannot read its settings. */

@@ -1,4 +1,5 @@
 /** `qdfs bucket set --keep`: the window, what it keeps, and how that is counted. The simulator's recipe `window` adds faults. */
+
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -15,6 +16,7 @@ import { purgeableBytes } from "../../../src/frontends/buckets/purgeable.ts";
 import { bytesUnderKeep } from "../../../src/frontends/buckets/usage.ts";
 import { storedId } from "../../../src/frontends/buckets/versions.ts";
 import { Windows } from "../../../src/frontends/buckets/windows.ts";
+import { FilesView } from "../../../src/frontends/mount/files-view.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 import { LONG } from "../../support/long.ts";
 
@@ -147,14 +149,19 @@ test.if(LONG)("only a discard or purge that reaches into the window moves it", a
   expect(await window()).toBeDefined();
 });
 
-test("a discard with a token that cannot read the bucket's settings says that the window has not moved", async () => {
-  const { client, buckets, windows, until, setKeep, write, numbers } = await open();
+test("a discard with a token that cannot read the bucket's settings is refused only while the bucket keeps its past", async () => {
+  const { client, runtime, until, codeOf, setKeep, write, numbers } = await open();
+  const denied = new Buckets(client, runtime);
+  denied.readSettings = () => Promise.reject(new QdfsError("ACCESS_DENIED", "no access"));
+  const discard = (version) => codeOf(new Windows(client, runtime, denied).discard(PATH, version, "", () => {}));
   await setKeep(DAY_MS);
-  await write(2);
-  buckets.readSettings = () => Promise.reject(new QdfsError("ACCESS_DENIED", "no access"));
-  const said: string[] = [];
-  await until(windows.discard(PATH, (await until(client.versions(PATH)))[1], "", (text) => said.push(text)));
-  expect([said, await numbers()]).toEqual([[expect.stringContaining("qdfs bucket set kept --restart-window")], [2]]);
+  await write(5);
+  const versions = await until(client.versions(PATH));
+  for (const version of versions) expect(await discard(version)).toBe("ACCESS_DENIED");
+  expect(await numbers()).toEqual([5, 4, 3, 2, 1]);
+  await setKeep(0);
+  await discard(versions[0]);
+  expect((await numbers())[0]).toBe(4);
 });
 
 test.if(LONG)("a search by time finds every archived version, also beside gaps", async () => {
@@ -204,3 +211,25 @@ test.if(LONG)(
   },
   600_000,
 );
+
+test("a mount of a time inside the window does not take an older gap for a loss", async () => {
+  const { client, runtime, until, setKeep } = await open();
+  const path = "/kept/later/a";
+  await until(client.put(path, Buffer.alloc(1)));
+  const outsideMs = runtime.clock.wallMs();
+  await until(client.remove(path));
+  const old = await until(client.versions(path));
+  await setKeep(DAY_MS);
+  const insideMs = runtime.clock.wallMs();
+  runtime.advance(10);
+  await until(client.put(path, Buffer.alloc(1)));
+  for (const version of old) await until(client.removeVersion(path, storedId(version))); // as if they had expired
+  const seenAt = async (atMs: number) => {
+    const warnings = [];
+    const log = { warn: (text) => warnings.push(text) };
+    const view = new FilesView(client, undefined, { atMs }, { clock: runtime.clock, timers: runtime.timers, log });
+    return [await until(view.findPath(path, {})), (await until(view.findPath("/kept/later", {})))?.type, warnings];
+  };
+  expect(await seenAt(insideMs)).toEqual([undefined, undefined, []]);
+  expect(await seenAt(outsideMs)).toEqual([undefined, "directory", [expect.stringContaining("not kept")]]);
+});

@@ -951,7 +951,7 @@ function writeEvicted(w: DirectWriter, m: Message): void {
   if (m.serial != null) w.uint32(16).uint64(m.serial);
 }
 function readDiscard(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, random: "", bypass: false, by: "" };
+  const m: Message = { version: 0, random: "", bypass: false, by: "", sparesWindow: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -959,6 +959,7 @@ function readDiscard(r: StrictReader, outer: number): Message {
       case 18: m.random = r.string(); break;
       case 24: m.bypass = r.bool(); break;
       case 34: m.by = r.string(); break;
+      case 40: m.sparesWindow = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -970,6 +971,7 @@ function writeDiscard(w: DirectWriter, m: Message): void {
   if (m.random != null) w.uint32(18).string(m.random);
   if (m.bypass != null) w.uint32(24).bool(m.bypass);
   if (m.by != null) w.uint32(34).string(m.by);
+  if (m.sparesWindow != null) w.uint32(40).bool(m.sparesWindow);
 }
 function readSettle(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", budgetMs: 0, anew: false };

@@ -9,7 +9,7 @@ import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/move-record.ts";
-import { protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
+import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
 import type { UncheckedRequest } from "../requests/call.ts";
@@ -54,11 +54,13 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   // Only operators may delete what a move has left. Its tombstone also keeps the versions before it from being read.
   const isSpared = (version: typeof deletion): boolean => !request.rights.isOperator && moveOf(version) !== undefined;
   if (isSpared(deletion)) throw new QdfsError("NOT_ALLOWED", "it was moved, so only an operator can delete it here", { path });
+  // If the settings are hidden from this token, `protectWindow` cannot see a window, so the DataNode has to check.
+  const sparesWindow = await areSettingsHidden(request, path);
   let [deleted, locked] = [0, 0];
   const erase = async (version: typeof deletion): Promise<void> => {
     const { client, by } = await unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
     await protectWindow(request, WRITE_RULES.console, path, version);
-    await ifFound(client.removeVersion(path, storedId(version), { by }));
+    await ifFound(client.removeVersion(path, storedId(version), { by, sparesWindow }));
   };
   try {
     for await (const version of storedVersions(request, path, deletion.version)) {
