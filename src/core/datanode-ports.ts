@@ -318,6 +318,8 @@ export interface ChunkFiles {
   readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground?: boolean): Promise<void>;
   /** A blob that an HTTP response can stream, without copying unless it is encrypted. Undefined: it cannot be opened. */
   blob(chunk: ChunkId): Blob | SealedBlob | undefined;
+  /** Loads these bytes into the page cache, so that sending them from `blob` does not block. @throws QdfsError NOT_FOUND */
+  prefetch?(chunk: ChunkId, start: number, length: number): Promise<void>;
   /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */
   quarantine(chunk: ChunkId): Promise<void>;
   /** Moves a quarantined file with this checksum back, durably. False if there is none. @throws QdfsError if that is unknown */

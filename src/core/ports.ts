@@ -513,6 +513,8 @@ export interface SealedBlob {
 export interface OpenedChunk {
   /** The whole chunk, not yet read. */
   readonly blob: Blob | SealedBlob;
+  /** Await this before these bytes of a plain `blob` are sent, which would otherwise block until the disk has read them. */
+  prefetch?(start: number, length: number): Promise<void> | undefined;
   /** The registers that own it. */
   readonly owners: readonly Path[];
   readonly checksum: string;

@@ -177,7 +177,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
       return { ...opened, stripe, blob: { size: row.sizeBytes, open } };
     }
     const blob = files.blob(chunk);
-    if (blob?.size === row.sizeBytes) return { ...opened, blob };
+    if (blob?.size === row.sizeBytes)
+      return { ...opened, blob, prefetch: (start, length) => files.prefetch?.(chunk, start, length) };
     await this.readCopy(row);
     this.#checks.requireNoReadError(chunk);
     if (this.rowOf(row) === undefined) return undefined;

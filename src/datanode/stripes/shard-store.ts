@@ -174,7 +174,8 @@ export class ShardStore {
     const sizeBytes = this.#indexedBytes(shard);
     if (sizeBytes === undefined) return undefined;
     const blob = this.#parts.files.blob(shard);
-    if (blob?.size === sizeBytes) return { blob, owners: [], checksum: checksumOfShard(shard), sizeBytes };
+    const prefetch: OpenedChunk["prefetch"] = (start, length) => this.#parts.files.prefetch?.(shard, start, length);
+    if (blob?.size === sizeBytes) return { blob, prefetch, owners: [], checksum: checksumOfShard(shard), sizeBytes };
     this.#markBad(
       shard,
       blob === undefined ? "its file is missing or inaccessible" : `its file has ${blob.size} bytes, not ${sizeBytes}`,

@@ -16,7 +16,7 @@ import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../../core/base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import type { Inodes } from "../../../core/base/inodes.ts";
 import { type AllocateBytes, copyOf } from "../../../core/base/memory/buffer-pool.ts";
@@ -33,6 +33,7 @@ import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { InodeCounter } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
+import { prefetch } from "../files/prefetch.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
@@ -199,6 +200,13 @@ export class DiskChunkFiles implements ChunkFiles {
       return blob;
     };
     return { size: Math.max(0, size - SEAL_BYTES), open };
+  }
+
+  async prefetch(chunk: ChunkId, start: number, length: number): Promise<void> {
+    const path = this.#pathOf(chunk);
+    // An error of the disk is left to the read that follows.
+    const hasWaited = await reading(path, () => prefetch(this.#cached, path, start, length)).catch(ignoreFailure);
+    if (hasWaited !== false && !existsSync(path)) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
   }
 
   async quarantine(chunk: ChunkId): Promise<void> {

@@ -34,6 +34,11 @@ export class CachedReader {
   /** Undefined: such reads are not supported here. */
   #read: ReadNoWait | "not loaded" | undefined = "not loaded";
 
+  /** It turns false at the first read on a system that cannot tell what is cached. */
+  get isSupported(): boolean {
+    return this.#read !== undefined;
+  }
+
   /**
    * Fills `target` with the bytes from `start` on. If it returns false, the caller must read in the usual way, which also reports
    * any error. The path must have been looked up recently, so that opening it does not wait for the disk either.

@@ -132,7 +132,7 @@ async function get(
   caller: Caller,
   unsent: UnsentAnswers,
 ): Promise<Response> {
-  const { blob: stored, checksum, sizeBytes, stripe } = await open(chunk, handler, caller);
+  const { blob: stored, checksum, sizeBytes, stripe, prefetch } = await open(chunk, handler, caller);
   const acceptsStripe = request.headers.has(ACCEPT_STRIPE_HEADER);
   if (acceptsStripe) handler.noteClientBytes?.(sizeBytes); // DataNodes do not send this header
   if (stripe !== undefined && acceptsStripe)
@@ -150,6 +150,7 @@ async function get(
   if (request.method !== "HEAD") traffic.sentBytes += sentBytes;
   if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sentBytes >= LOCAL_BYTES_MIN)
     return new Response(range === undefined ? String(sizeBytes) : `${sentBytes} ${range.start}`, { status: FILE_STATUS });
+  if (stored instanceof Blob && request.method !== "HEAD") await prefetch?.(range?.start ?? 0, sentBytes);
   if (range === undefined) return new Response(blob, { headers });
   const partial = { ...headers, "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
   return new Response(blob, { status: 206, headers: partial });

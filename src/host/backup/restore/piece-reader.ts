@@ -32,8 +32,12 @@ export class PieceReader {
 
   /** A put has copied a piece when it asks for the next. The garbage collector would let hundreds of megabytes pile up. */
   async *#stream(pieces: readonly Piece[]): AsyncGenerator<Uint8Array> {
-    for (const piece of pieces) {
-      const bytes = await this.#read(piece);
+    let ahead: Promise<Uint8Array> | undefined;
+    for (const [index, piece] of pieces.entries()) {
+      const bytes = await (ahead ?? this.#read(piece));
+      const next = pieces[index + 1];
+      ahead = next && this.#read(next); // the target reads while the store writes
+      ahead?.catch(() => {}); // the next round throws it
       yield bytes;
       if (bytes.buffer.byteLength === piece.length) freeBytes(new Uint8Array(bytes.buffer));
     }
