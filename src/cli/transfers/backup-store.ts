@@ -13,8 +13,8 @@ import { LOCKS, numberOf, type Pin, type Problem } from "../../host/backup/forma
 import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
 import { type Saved, saveStore, UNCONFIRMED_RESTORE } from "../../host/backup/save/save.ts";
-import { reportingProgress, STALL_MS, STALLED } from "../../host/backup/target/stall.ts";
 import type { Target } from "../../host/backup/target/target.ts";
+import { reportingProgress, STALL_MS, STALLED } from "../../host/backup-schedule/stall.ts";
 import { concernsAllFiles } from "../../host/local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";

@@ -1,8 +1,9 @@
 /** Runs `qdfs backup` as a child process, so that a hung target or a crash cannot harm the server. */
-import { STALL_MS, STALLED } from "../backup/target/stall.ts";
+
 import { Child } from "../supervisor/child.ts";
 import { programArguments } from "../supervisor/own-program.ts";
 import { runningExecutable } from "../supervisor/running-executable.ts";
+import { STALL_MS, STALLED } from "./stall.ts";
 
 /** After SIGTERM, the child has this long to release its lock in the target. */
 const STOP_GRACE_MS = 5_000;

@@ -1,7 +1,7 @@
 /** A backup that hangs is stopped, and a slow one is not. */
 import { expect, test } from "bun:test";
-import { reportingProgress, STALLED } from "../../../src/host/backup/target/stall.ts";
 import { runBackupProcess } from "../../../src/host/backup-schedule/backup-process.ts";
+import { reportingProgress, STALLED } from "../../../src/host/backup-schedule/stall.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryTarget } from "../backup/save/site.ts";
 

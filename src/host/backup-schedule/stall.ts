@@ -1,5 +1,5 @@
 /** Tells a backup that hangs from one that is slow. A healthy run of any length keeps reading and writing its target. */
-import type { Target } from "./target.ts";
+import type { Target } from "../backup/target/target.ts";
 
 /** This is several times as long as a pack takes on the slowest supported line. */
 export const STALL_MS: number = 60 * 60_000;
