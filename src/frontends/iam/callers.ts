@@ -152,5 +152,5 @@ export class Callers {
 
 function signerOf({ accessKey, algorithm, authType, signedAtMs }: Signed, identity: Identity | undefined): Signer {
   if (identity === undefined) throw noSuchKey(accessKey);
-  return { ...identity, algorithm, authType, signedAtMs };
+  return { caller: identity.caller, secret: identity.secret, session: identity.session, algorithm, authType, signedAtMs };
 }

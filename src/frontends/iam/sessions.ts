@@ -62,7 +62,7 @@ export interface Identity {
   /** For a session, the key or user that began it. */
   readonly caller: KnownKey | KnownUser;
   readonly secret: Secret;
-  readonly session?: Session;
+  readonly session?: Session | undefined;
 }
 
 /** Who has signed a request, and how. A caller that has proved itself without an S3 signature has only its identity. */
