@@ -10,6 +10,7 @@ import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
 import { PAST_PART_BUGS } from "./planted-past-bugs.ts";
 import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
+import { SIGN_ON_PART_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
 import { USER_PART_BUGS } from "./planted-user-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
@@ -574,6 +575,7 @@ export const PART_BUGS: readonly PartBug[] = [
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
   ...CLAIM_PART_BUGS,
+  ...SIGN_ON_PART_BUGS,
   ...CACHE_PART_BUGS,
   ...LOCK_PART_BUGS,
   ...PAST_PART_BUGS,

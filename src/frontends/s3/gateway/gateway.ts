@@ -368,8 +368,8 @@ export class Gateway {
     const nowMs = signingTimeMs(this.#parts.runtime.clock);
     const { signIn, accessKey, result } = await assumeRoleWithWebIdentity(this.callers.sso, asked, nowMs);
     const { name, displayName, policies } = signIn;
-    if (record !== undefined)
-      Object.assign(record, { who: userAuthor(name), displayName, accessKey, value: `policies=${policies}` });
+    const value = `policies=${policies}${displayName === undefined ? "" : ` name=${JSON.stringify(displayName)}`}`;
+    if (record !== undefined) Object.assign(record, { who: userAuthor(name), displayName, accessKey, value });
     return result;
   }
 
