@@ -39,7 +39,7 @@ test("the directory is found in the order of MinIO and Bitnami's image", async (
 test("a store is left behind only if it is known to be unused", async () => {
   using dir = scratch();
   const bitnami = [new MinioWriter(join(dir.path, "minio")).root];
-  const unused = storeWith(join(dir.path, "unused"), {});
+  const unused = storeWith(join(dir.path, "unused"), { "policy /app": "{}", "webhook primary": "{}" });
   expect(await chooseVolumes({ fallback: unused, bitnami })).toEqual({ volumes: bitnami });
   expect(await chooseVolumes({ args: unused, bitnami })).toEqual({ volumes: unused, unserved: bitnami });
   const contents = [{ "/app/a": "" }, { "/app/folder/": "" }, { users: "" }, { "access keys": '{"isAdded":true}' }];
@@ -49,6 +49,8 @@ test("a store is left behind only if it is known to be unused", async () => {
     expect(await chooseVolumes({ fallback, bitnami })).toEqual({ volumes: fallback, unserved: bitnami });
   const minio = [join(dir.path, "other")];
   expect(await chooseVolumes({ args: bitnami, minio })).toEqual({ volumes: bitnami, unserved: minio });
+  expect(await chooseVolumes({ former: used[0], minio })).toEqual({ volumes: used[0], unserved: minio });
+  expect(await chooseVolumes({ former: used[0], flags: minio })).toEqual({ volumes: minio });
   symlinkSync("0", minio[0]);
   expect(await chooseVolumes({ args: used[0], minio })).toEqual({ volumes: minio });
 });

@@ -50,6 +50,8 @@ export interface MinioSettings {
   readonly volumes: readonly string[] | undefined;
   /** The directory that Bitnami's image would use. */
   readonly dataDir: readonly string[] | undefined;
+  /** The directories that releases up to 0.4.0 took from the variables. */
+  readonly formerVolumes: readonly string[] | undefined;
   readonly address: string | undefined;
   readonly consoleAddress: string | undefined;
   readonly noConsole: boolean;
@@ -99,6 +101,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
   const settings = {
     volumes: read("MINIO_ARGS", "MINIO_VOLUMES", "MINIO_ENDPOINTS")?.match(/\S+/g) ?? undefined,
     dataDir: read("MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
+    formerVolumes: read("MINIO_VOLUMES", "MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
     address: address("MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
     consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
     noConsole: isOff(read("MINIO_BROWSER")),

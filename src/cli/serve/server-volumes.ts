@@ -21,6 +21,8 @@ export interface VolumeSources {
   readonly bitnami?: Volumes | undefined;
   /** The directory in the default command of the image. */
   readonly fallback?: Volumes | undefined;
+  /** The variable that releases up to 0.4.0 followed. They knew neither MINIO_ARGS nor MINIO_ENDPOINTS. */
+  readonly former?: Volumes | undefined;
 }
 
 export interface VolumeChoice {
@@ -30,17 +32,17 @@ export interface VolumeChoice {
   readonly notice?: string;
 }
 
-export async function chooseVolumes({ args, flags, minio, bitnami, fallback }: VolumeSources): Promise<VolumeChoice> {
+export async function chooseVolumes({ args, flags, minio, bitnami, fallback, former }: VolumeSources): Promise<VolumeChoice> {
   const wanted = (args === undefined ? (flags ?? minio ?? bitnami ?? fallback) : (minio ?? args)) ?? [];
-  // Releases up to 0.4.0 always served the directory of the command, so a store may be there.
-  const ofCommand = args ?? fallback ?? wanted;
-  if (isSame(wanted, ofCommand)) {
+  // Releases up to 0.4.0 served this directory, so a store may be there.
+  const earlier = args ?? fallback ?? flags ?? former ?? wanted;
+  if (isSame(wanted, earlier)) {
     const isOverlooked = minio === undefined && bitnami?.some(hasStore) && !isSame(bitnami, wanted);
     return { volumes: wanted, ...(isOverlooked && { unserved: bitnami }) };
   }
-  const hasOnlyData = ofCommand.some(isMinioVolume) && !wanted.some(hasStore);
-  if (hasOnlyData || (await mayBeInUse(ofCommand))) return { volumes: ofCommand, unserved: wanted };
-  const notice = `serving ${wanted.join(" ")} instead of ${ofCommand.join(" ")}, because MINIO_VOLUMES overrides the arguments`;
+  const hasOnlyData = earlier.some(isMinioVolume) && !wanted.some(hasStore);
+  if (hasOnlyData || (await mayBeInUse(earlier))) return { volumes: earlier, unserved: wanted };
+  const notice = `serving ${wanted.join(" ")} instead of ${earlier.join(" ")}, because MINIO_VOLUMES overrides the arguments`;
   return { volumes: wanted, ...(args !== undefined && { notice }) };
 }
 

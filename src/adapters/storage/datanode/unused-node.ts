@@ -3,11 +3,11 @@ import { ACCESS_KEYS } from "../../../core/base/register-name.ts";
 import { type Connection, openConnection } from "../sqlite/driver.ts";
 import { lostItsLog } from "../sqlite/sqlite.ts";
 
-/** Finds a register that a start does not write by itself. A start writes buckets, their settings and the root key. */
+/** Finds a register that a start or a set-up script would not write again: all but buckets, policies, leases and the root key. */
 const FIND_USED = `
   SELECT 1 FROM accepted WHERE NOT (
     (path GLOB '/*/' AND path NOT GLOB '/*/*/')
-    OR path GLOB 'bucket /*'
+    OR path GLOB 'bucket /*' OR path GLOB 'policy /*' OR path GLOB 'webhook *'
     OR (path = ? AND content IS NOT NULL AND instr(CAST(content AS TEXT), '"isAdded"') = 0)
   ) LIMIT 1`;
 

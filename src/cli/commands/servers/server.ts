@@ -187,6 +187,7 @@ export class MinioServerCommand extends UpCommand {
       flags: this.volumes?.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/)) ?? listOf(this.data),
       minio: minio.volumes,
       bitnami: minio.dataDir,
+      former: minio.formerVolumes,
       fallback: listOf(this.defaultData),
     });
     if (notice !== undefined) output.notice(notice);
