@@ -284,13 +284,16 @@ export class Buckets {
     await this.#client.requireFeature("versioning", "a bucket can have versions, locks and lifecycle rules");
   }
 
-  /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
-  async change(name: string, changed: Change, by: string): Promise<BucketSettings> {
+  /**
+   * Other gateways see the change within a second. With `skipsSame`, equal settings are not written again, so the DataNodes may
+   * not check the caller's permission to write. @throws BucketError NoSuchBucket, InvalidRequest: too many rules
+   */
+  async change(name: string, changed: Change, by: string, { skipsSame = false } = {}): Promise<BucketSettings> {
     const next = async (before: BucketSettings | undefined): Promise<BucketSettings> => {
       const settings = before ?? (await this.require(name));
       const after = { ...settings, ...changed(settings) };
       requireTrashIfNeeded(name, settings, after, this.#client.timeMs());
-      return after;
+      return skipsSame && JSON.stringify(after) === JSON.stringify(before) ? settings : after;
     };
     const exhausted = () => new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
     const stored = await this.stored(name).update(next, { by, limit: CHANGE_TRIES_MAX, exhausted });
@@ -319,12 +322,15 @@ export class Buckets {
     const settings = (await this.readSettings(name)) ?? (await this.require(name));
     const marker = markerOf(`/${name}`);
     const notEmpty = new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
-    if (await this.hasVersions(settings.versioned, marker, marker)) throw notEmpty;
+    const [hasVersions, firstUpload, policy] = await Promise.all([
+      this.hasVersions(settings.versioned, marker, marker),
+      this.#names(`multipart ${marker}`, { limit: 1 }).next(),
+      hasFeature(this.#client.map, "bucketPolicies") && currentVersion({ client: this.#client }, policyName(`/${name}`)),
+    ]);
+    if (hasVersions) throw notEmpty;
     if (ownKeepMs(settings.keep) !== undefined) throw keepsItsPast(name);
     if (await this.#hasKeptObjects(settings, marker)) throw stillKept(name);
-    const policy =
-      hasFeature(this.#client.map, "bucketPolicies") && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
-    await this.#abortUploads(marker);
+    if (!firstUpload.done) await this.#abortUploads(marker);
     await this.strikeLeftOut(`/${name}`);
     for (const register of [bucketName(`/${name}`), marker]) await this.#removeIfThere(register, { by });
     this.#settings.forget(name);

@@ -244,7 +244,8 @@ export class Policies {
       else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
     });
     const switched = publicRead !== base?.publicRead && { publicRead };
-    await this.#buckets.change(bucket, (old) => ({ ...switched, hasDeny, ...withGrants(old, { byPolicy }, newId) }), changedBy);
+    const finished = (old: BucketSettings) => ({ ...switched, hasDeny, ...withGrants(old, { byPolicy }, newId) });
+    await this.#buckets.change(bucket, finished, changedBy, { skipsSame: true });
     this.#known.forget(bucket);
     await untilUncached(this.#client, this.#runtime.timers, SETTINGS_KNOWN_MS);
   }
