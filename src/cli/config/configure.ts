@@ -82,11 +82,12 @@ async function settingsFor(verbs: readonly Verb[], server: string): Promise<read
 
 function fromEnvironment(settings: readonly Setting[], env: Environment): readonly Configured[] {
   return settings.flatMap((setting) => {
-    const { flag, kind, variable } = setting;
+    const { flag, variable } = setting;
     const text = unquoted(env[variable] ?? "");
     // For a Service called qdfs, Kubernetes sets QDFS_PORT=tcp://10.96.0.7:9000 in every pod.
     if (text === "" || (variable.endsWith("_PORT") && text.startsWith("tcp://"))) return [];
     if (setting.isOneStart) throw oneStartOnly(variable, setting);
+    const { kind } = setting;
     const items = kind === "list" ? text.split(",").flatMap((item) => item.trim() || []) : [text];
     const value = kind === "switch" ? SWITCHES.get(text.toLowerCase()) : items;
     if (value === undefined) throw new QdfsError("BAD_USAGE", `${variable} takes true or false, not ${JSON.stringify(text)}`);

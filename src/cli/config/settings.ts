@@ -48,16 +48,22 @@ function parseSettings(command: CommandClass): readonly Setting[] {
     flag: definition.replace(/^-\w,| .*/g, ""),
     hasValue: definition.includes(" #"),
   }));
-  // Only a parsed command shows which of its flags may be repeated.
+  // Only a parsed command shows which of its flags may be repeated. A start without settings need not pay for that.
   const all = flags.flatMap(({ flag, hasValue }) => (hasValue ? [flag, flag.slice(2)] : []));
-  const repeated = Object.values(cli.process([...(command.paths?.[0] ?? []), ...all]))
-    .filter((value) => Array.isArray(value) && value.length === 1)
-    .flat();
+  let repeated: readonly unknown[] | undefined;
+  const findRepeated = (): readonly unknown[] =>
+    Object.values(cli.process([...(command.paths?.[0] ?? []), ...all]))
+      .filter((value) => Array.isArray(value) && value.length === 1)
+      .flat();
   return flags.map(({ flag, hasValue }) => {
     const key = flag.slice(2);
     return {
       flag,
-      kind: hasValue ? (repeated.includes(key) ? "list" : "value") : "switch",
+      get kind(): Setting["kind"] {
+        if (!hasValue) return "switch";
+        repeated ??= findRepeated();
+        return repeated.includes(key) ? "list" : "value";
+      },
       key,
       variable: OTHER_VARIABLES[flag] ?? `QDFS_${key.toUpperCase().replaceAll("-", "_")}`,
       isOneStart: ONE_START.includes(flag),

@@ -115,17 +115,22 @@ export class UpCluster {
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
     const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
     const [first, ...standbys] = planned.members;
-    const dataNode = (name: string, at: string, freePort = 0): ChildServer => {
+    const dataNode = (name: string, at: string, freePort = 0, firstArgs: readonly string[] = []): ChildServer => {
       const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + names.indexOf(name);
-      return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at });
+      return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at, firstArgs });
     };
     const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
-    const early = needsMembers ? names.filter((name) => !isNew(name)) : [];
+    // The only DataNode loads its code while the SuperNode starts, unless it needs a port or a token from that.
+    const isHeld = !needsMembers && nodes === 1 && standbys.length === 0 && port !== 0 && !superFlags.includes("--secure");
+    const early = needsMembers || isHeld ? names.filter((name) => !isNew(name)) : [];
     // Pass --restored at the first start only, because it would be refused later, while the DataNodes are running.
     const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
-    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`));
+    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`, 0, isHeld ? ["--held"] : []));
     const [supernode, others, served] = await Promise.all([
-      starting,
+      starting.then((ready) => {
+        if (isHeld) this.#nodes[0]?.tell("begin");
+        return ready;
+      }),
       Promise.all(standbys.map((one) => this.#startSuperNode(one, []))),
       Promise.all(this.#nodes.map((node) => node.start())),
     ]);

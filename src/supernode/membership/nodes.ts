@@ -37,6 +37,8 @@ export class DialedNodes implements Nodes {
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
   readonly #checkMap: Credentials["checkMap"] | undefined;
   readonly #time: ReportedTime | undefined;
+  /** Whether any DataNode has answered this process. */
+  #hasAnswer = false;
 
   /** `checkMap` verifies the signature of a map; it is undefined in an open cluster. `time` is told the DataNodes' time. */
   constructor(
@@ -73,6 +75,7 @@ export class DialedNodes implements Nodes {
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const noteTime = this.#time?.expect(number);
     const answer = await this.#session(number).call(configuration, body, timeoutMs);
+    this.#hasAnswer = true;
     // The first DataNode of a new cluster has only its own clock, which must not expire the token with which the others join.
     if (this.map().partitions.length > 0) noteTime?.(answer.changes?.timeMs);
     return answer;
@@ -82,6 +85,9 @@ export class DialedNodes implements Nodes {
     const { clock, timers } = this.#runtime;
     const on = (error: unknown): boolean => codeOf(error) === "NODE_UNREACHABLE" && this.isUp(number);
     const policy = { limit: deadline(clock, RECONNECT_TIMEOUT_MS), on, between: () => sleep(timers, RECONNECT_BASE_MS) };
+    // A single server starts its DataNode after the SuperNode, whose session is backing off by then. A new one dials at once.
+    const isFirstContact = !this.#hasAnswer && this.map().nodes.length === 1 && this.isUp(number);
+    if (isFirstContact && this.#session(number).state === "unreachable") this.#session(number).close();
     return await retry(policy, () => this.call(number, 0, body, timeoutMs));
   }
 

@@ -51,6 +51,8 @@ export class GrpcServer {
   /** The connections with TLS, by the name that `getPeer` of their calls returns. */
   readonly #tlsPeers = new Set<string>();
   #port: TcpServer | undefined;
+  /** Adds health checks and reflection at the first connection. Building their definitions would take a quarter of the start. */
+  #addStandardServices: (() => void) | undefined;
 
   constructor(runtime: Runtime, options: GrpcServerOptions) {
     this.#runtime = runtime;
@@ -72,12 +74,14 @@ export class GrpcServer {
     this.#sessions = sessions && new SessionHost(runtime, sessions);
     if (this.#sessions !== undefined) this.#addSessions(this.#sessions, callerOf);
     if (control !== undefined) addControlService(this.#server, control, callerOf, gate);
-    this.#health.addTo(this.#server);
-    addReflection(
-      this.#server,
-      [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
-      callersOrBearers(gate, hasTls),
-    );
+    this.#addStandardServices = () => {
+      this.#health.addTo(this.#server);
+      addReflection(
+        this.#server,
+        [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
+        callersOrBearers(gate, hasTls),
+      );
+    };
   }
 
   /**
@@ -93,6 +97,8 @@ export class GrpcServer {
         this.#tlsPeers.add(peer);
         socket.once("close", () => this.#tlsPeers.delete(peer));
       }
+      this.#addStandardServices?.();
+      this.#addStandardServices = undefined;
       injectConnection(socket);
     };
     try {

@@ -97,6 +97,8 @@ export class DataNodeCommand extends ServerCommand {
   readonly stripesSpeed = Option.String("--stripes-speed", DEFAULTS.datanode.stripesSpeed, {
     description: `N makes background erasure coding start and retry N times sooner, from 1 to ${STRIPES_SPEED_MAX} (default: ${DEFAULTS.datanode.stripesSpeed})`,
   });
+  /** A parent process sets this. The DataNode then loads its code, and waits for a line before it opens its directory. */
+  readonly held = Option.Boolean("--held", false, { hidden: true });
 
   override async run(output: Output): Promise<Exit> {
     const supernode = givenSupernode(this);
@@ -127,6 +129,7 @@ export class DataNodeCommand extends ServerCommand {
       serverRuntime(this, "datanode"),
     ]);
     endWithParent(dataDir);
+    if (this.held) await new Promise((resolve) => process.stdin.once("data", resolve));
     await this.awaitBoot(output, dataDir, this.existing);
     await this.requirePorts(listening, dataDir);
     const own = { zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
