@@ -75,6 +75,11 @@ export async function inheritsWebhookFormat(client: Client): Promise<boolean | u
   return (await choiceRegister(client).read(LEASE_RENEW_MS).catch(ignoreFailure))?.value.isInherited;
 }
 
+/** Returns undefined if no server has had a webhook from MinIO's variables. */
+export async function storedWebhookFormat(client: Client): Promise<RecordFormat | undefined> {
+  return (await choiceRegister(client).read())?.value.format;
+}
+
 function choiceRegister(client: Client): StoredValue<Choice> {
   return new StoredValue(client, WEBHOOK_FORMAT, json(Choice, "the format of the webhooks"));
 }

@@ -76,6 +76,15 @@ export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Place
   });
 }
 
+/** A restore cannot set the format itself, because servers read it only when they start. */
+export function webhookWarnings({ saved, present }: Stores, plans: readonly BucketPlan[]): readonly string[] {
+  const format = saved.webhookFormat;
+  if (format === undefined || format === (present.webhookFormat ?? "minio")) return [];
+  if (!plans.some(({ settings }) => settings.pausedNotifications?.length)) return [];
+  const what = "the saved store sent the webhooks of MINIO_NOTIFY_WEBHOOK_* their records in another format than this one does";
+  return [`${what}. To keep that format, restart each server once with \`--webhook-format ${format}\` before --activate`];
+}
+
 export function identityWarnings(
   stores: Stores,
   { keys, added, leftOut }: IdentityPlan,

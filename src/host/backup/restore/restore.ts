@@ -20,7 +20,7 @@ import { type BucketPlan, planBucket, type Stores } from "../settings/plan-bucke
 import { readStoreSettings } from "../settings/read-settings.ts";
 import { openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
 import { parseSavedSettings } from "../settings/saved-settings.ts";
-import { bucketWarnings, identityWarnings, lostProtection, reportGaps } from "./findings.ts";
+import { bucketWarnings, identityWarnings, lostProtection, reportGaps, webhookWarnings } from "./findings.ts";
 import { type FileCounts, type FileEvents, FileRestore } from "./restore-files.ts";
 import { hasLines, placementOf, type Source } from "./selection.ts";
 
@@ -94,6 +94,7 @@ export async function restoreStore(
   for (const text of [
     ...losses,
     ...bucketWarnings(plans, placement),
+    ...webhookWarnings(stores, plans),
     ...identityWarnings(stores, identities, { withUsers, isSameStore }),
   ])
     events.warn(text);

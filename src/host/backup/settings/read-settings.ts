@@ -14,6 +14,7 @@ import { isAuthor, Policies, type StoredPolicy } from "../../../frontends/iam/po
 import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { readSnapshot } from "../../../frontends/iam/users/account.ts";
 import { exportFile } from "../../../frontends/iam/users/export-file.ts";
+import { storedWebhookFormat } from "../../../frontends/s3/webhooks/formats.ts";
 import { completeNames } from "./complete-names.ts";
 import type { SavedBucket, SavedKey, SavedPolicy, SavedSettings } from "./saved-settings.ts";
 
@@ -55,9 +56,11 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
   };
   await inParallel(directories, BOUNDS, () => 1, readBucket);
 
+  const webhookFormat = await storedWebhookFormat(client);
   const settings: SavedSettings = {
     isSecure,
     isEncrypted: canEncrypt(client.map),
+    ...(webhookFormat && { webhookFormat }),
     rootKeys: valid.filter((key) => kindOf(key) === "root").map(({ name, accessKey }) => ({ name, accessKey })),
     keys,
     // The salt of the providers' sessions is left out, so a backup cannot be used to forge or revive one.

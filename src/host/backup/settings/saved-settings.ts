@@ -35,6 +35,8 @@ const Bucket = v.strictObject({
 const Settings = v.strictObject({
   isSecure: v.boolean(),
   isEncrypted: v.boolean(),
+  /** The format of the records for the webhooks of MinIO's variables. */
+  webhookFormat: v.optional(v.picklist(["minio", "aws"])),
   /** The keys with which the servers were started. Their secrets are not saved. */
   rootKeys: v.array(v.strictObject(KeyName)),
   keys: v.array(Key),

@@ -134,7 +134,7 @@ test.if(LONG)("a damaged backup returns all that is intact, and names the rest",
 test.if(LONG)("settings and locks return, but lifecycle rules and webhooks wait for their activation", async () => {
   using receiver = new Receiver();
   using oldReceiver = new Receiver();
-  await using old = await startStore({ webhooks: [{ name: "app", url: oldReceiver.url }] });
+  await using old = await startStore({ webhooks: [{ name: "app", url: oldReceiver.url, format: "aws" }] });
   await using store = await startStore({ webhooks: [{ name: "app", url: receiver.url }] });
   await old.buckets.create("docs", "", true);
   await old.ok("PUT", "/docs/held", "held", { "x-amz-object-lock-legal-hold": "ON" });
@@ -157,7 +157,8 @@ test.if(LONG)("settings and locks return, but lifecycle rules and webhooks wait 
   await old.client.put("/logs/ancient", bytes("x"), { originalAtMs: 1e12 });
   const source = await old.save();
 
-  expect(await store.restore(source)).toMatchObject({ pausedBuckets: ["docs"], failures: [] });
+  const warnings = expect.stringContaining("--webhook-format aws");
+  expect(await store.restore(source)).toMatchObject({ pausedBuckets: ["docs"], failures: [], warnings });
   expect((await store.ok("GET", "/docs?lifecycle")).text).not.toContain("Enabled");
   const { headers } = await store.ok("HEAD", "/docs/held");
   expect(["legal-hold", "mode"].map((name) => headers.get(`x-amz-object-lock-${name}`))).toEqual(["ON", null]);
