@@ -28,6 +28,7 @@ beforeAll(async () => {
     provider.config({ displayName: "Company", sessionMsMax: 48 * HOUR_MS }),
     provider.config({ name: "fixed", redirectUri: "https://console.example.com/oauth_callback", scopes: ["groups"] }),
     provider.config({ name: "down", configUrl: `${provider.url}/missing` }),
+    provider.config({ name: "moved", isFromMinio: true, configUrl: `${provider.url}/moved` }),
     provider.config({ name: "pods", hasButton: false }),
   ]);
   await served.buckets.create("home", "test");
@@ -109,6 +110,12 @@ test("the callback is the configured one, or else that of the page", async () =>
   await expect(served.visit("pods")).rejects.toThrow("no provider");
 });
 
+test("a provider from MinIO's variables is asked for the scopes that it advertises for people", async () => {
+  const document = { ...(await (await fetch(provider.configUrl)).json()), scopes_supported: ["minio", "service_account"] };
+  provider.intercept = (path) => (path === "/moved" ? Response.json(document) : undefined);
+  expect((await served.visit("moved")).asked.get("scope")).toBe("openid minio");
+});
+
 test("the client's secret goes into the form if the provider refuses it in the header", async () => {
   const refusals = [Response.json({ error: "invalid_client" }, { status: 401 })];
   provider.intercept = (path) => (path === "/token" ? refusals.pop() : undefined);
@@ -120,7 +127,7 @@ test("a provider that is down keeps its button, gets a bounded number of calls, 
   const stranger = new Visitor(served.link);
   await expect(served.visit("down")).rejects.toThrow("cannot be used");
   const buttons = JSON.parse((await stranger.call("GET sign-in-providers")).text);
-  expect(buttons.map(({ displayName }) => displayName)).toEqual(["Company", "fixed", "down"]);
+  expect(buttons.map(({ displayName }) => displayName)).toEqual(["Company", "fixed", "down", "moved"]);
   provider.intercept = (path) => (path === "/token" ? new Response("nonsense") : undefined);
   const from = { "x-forwarded-for": "192.0.2.7" };
   const codes: string[] = [];

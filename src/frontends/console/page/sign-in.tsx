@@ -101,9 +101,10 @@ function ProviderButtons({ providers, refusal }: { readonly providers: readonly 
         </button>
       )}
       {failure !== "" && (
-        <p role="alert" class="critical">
-          {failure}
-        </p>
+        <div role="alert">
+          <p class="critical">Single sign-on did not work.</p>
+          <small class="soft">{failure}</small>
+        </div>
       )}
     </>
   );

@@ -22,7 +22,7 @@ export const FLOW_MS: number = 30 * 60_000;
 /** PKCE demands at least 43 characters. */
 const RANDOM_DIGITS = 64;
 const USUAL_SCOPES = ["profile", "email"];
-/** qdfs uses no refresh tokens, and Keycloak lists a scope that is only for programs. */
+/** qdfs uses no refresh tokens, and Keycloak lists a scope that it refuses to people. */
 const NEEDLESS_SCOPES = ["offline_access", "service_account"];
 
 /** The cookie needs no signature: it grants nothing, and the provider compares its values with those of the code. */
