@@ -119,7 +119,7 @@ test("the lines of comments fit on a screen", () => {
 });
 
 test("every command that people are told to type is run by a test", () => {
-  const typing = [...find("test/e2e/**/{documents,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")]
+  const typing = [...find("test/e2e/**/{documents,keycloak,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")]
     .map(read)
     .join("\n");
   const isTyped = (document: string) => typing.includes(`"${document}"`);

@@ -21,6 +21,13 @@ s3:
   accessKeyEntry: AWS_ACCESS_KEY_ID
   secretKeyEntry: AWS_SECRET_ACCESS_KEY
 
+# OpenID Connect providers whose tokens the gateways exchange for temporary credentials. See docs/guides/single-sign-on.md.
+oidc:
+  # Each entry is a section of the file for `qdfs s3 --oidc`, as in { ci: { config-url: …, client-id: qdfs, grants: […] } }.
+  providers: {}
+  # A Secret of yours with the files that the providers name. It is mounted at /oidc.
+  existingSecret: ""
+
 # Each file has `copies` copies. A write waits for `write` of them, and a read for `read`. 0: a majority.
 quorum:
   copies: 3

@@ -194,7 +194,7 @@ export class TypedDocument implements AsyncDisposable {
     return commands
       .replaceAll(/(?<=qdfs datanode .*--supernode )TOKEN/g, entrance)
       .replaceAll(/(?<=QDFS_SUPERNODE=)TOKEN(?= qdfs s3)/g, this.#gateway)
-      .replaceAll("TOKEN", admin)
+      .replaceAll(/TOKEN(?!_FILE|=)/g, admin)
       .replaceAll("--recovery-key KEY", `--recovery-key ${recoveryKey}`)
       .replaceAll(HOST, "127.0.0.1")
       .replaceAll(/(?<=:|port )7[0-4]\d\d\b/g, (port) => String(Number(port) - FIRST_PORT + this.#port))

@@ -43,7 +43,8 @@ export class ControlPlane implements AsyncDisposable {
     serve("etcd --data-dir etcd --unsafe-no-fsync --log-level error");
     serve(`kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address ${API.host} --secure-port ${API.port}
       --tls-cert-file cert --tls-private-key-file key --token-auth-file tokens --authorization-mode RBAC
-      --service-account-issuer own --service-account-key-file cert --service-account-signing-key-file key
+      --service-account-issuer https://${API.host}:${API.port}
+      --service-account-key-file cert --service-account-signing-key-file key
       --service-cluster-ip-range 10.96.0.0/24 --disable-admission-plugins TaintNodesByCondition`);
     serve("kubectl proxy --unix-socket api");
     await eventually(() => this.call("GET", "/api/v1/namespaces/default"));

@@ -21,7 +21,7 @@ const SUPERNODE = "qdfs-supernode-0";
 const SUPERNODES = [SUPERNODE, "qdfs-supernode-1", "qdfs-supernode-2"];
 const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
 /** Every pod gets an address of its own. */
-const PODS_MAX = 90;
+const PODS_MAX = 92;
 
 const guide = (name: string) => block("docs/operations/kubernetes.md", name);
 
@@ -157,6 +157,12 @@ describe.if(LONG)("the Helm chart", () => {
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");
     });
 
+    test("replaces the gateways when a provider changes, and accepts the values of a release without providers", async () => {
+      const podOf = async (values: string) => (await render(values)).find((one) => one?.kind === "Deployment").spec.template;
+      expect(await podOf("oidc.providers.ci.client-id=one")).not.toEqual(await podOf("oidc.providers.ci.client-id=other"));
+      expect(JSON.stringify(await podOf("oidc=null"))).not.toContain("oidc");
+    });
+
     test("leaves the ids to a platform that assigns them", async () => {
       const objects = await render(["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`).join());
       expect(objects.filter((object) => object?.spec?.template)).toHaveLength(3);
@@ -237,6 +243,25 @@ describe.if(LONG)("the Helm chart", () => {
       expect(await secret("recovery")).toEqual({});
       const volumes = SUPERNODES.map((name) => runner.volumeOf(`data-${name}`));
       expect(await plane.run(`grep -rlF -e ${recoveryKey} ${volumes.join(" ")} || true`)).toBe("");
+    });
+
+    step("the token of a service account gets the policy that the values grant, and other tokens get nothing", async () => {
+      await plane.run(block("docs/guides/single-sign-on.md", "chart"));
+      await plane.run("kubectl create namespace db; kubectl -n db create sa backup; kubectl -n db create sa other");
+      await plane.run("sed -n '/^apiVersion/,/sources:/p' docs/guides/single-sign-on.md | kubectl create --dry-run=server -f -");
+      const exchange = async (account: string, audience: string) => {
+        const token = (await plane.run(`kubectl -n db create token ${account} --audience ${audience}`)).trim();
+        const form = `Action=AssumeRoleWithWebIdentity&Version=2011-06-15&WebIdentityToken=${token}`;
+        return await network.run(`curl -sS --fail-with-body --noproxy '*' -d '${form}' ${(await placesOf(""))[0].url}`);
+      };
+      const answer = await eventually(() => exchange("backup", "qdfs"));
+      const [accessKey, secretKey, sessionToken] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(
+        (name) => new RegExp(`<${name}>([^<]+)`).exec(answer)[1],
+      );
+      for (const { url } of await placesOf("photos/first"))
+        await network.run(getObjects({ url, accessKey, secretKey, sessionToken }));
+      await expect(exchange("other", "qdfs")).rejects.toThrow(/polic/);
+      await expect(exchange("backup", "another")).rejects.toThrow(/audience/);
     });
 
     step("without the first SuperNode, new gateways start, files are listed, and the cluster changes", async () => {
@@ -423,7 +448,7 @@ describe.if(LONG)("the Helm chart", () => {
 
     step("nothing of the release is left after its volumes and Secrets are deleted", async () => {
       await plane.run(guide("uninstall") + guide("purge"));
-      expect(await kubectl("get pvc,secret -o name")).toBe("secret/minio\n");
+      expect(await kubectl("get pvc,secret -o name")).toBe("secret/minio\nsecret/oidc\n");
     });
 
     step("an installation with one SuperNode keeps it in an upgrade, and grows to three when it is asked to", async () => {

@@ -83,11 +83,13 @@ export interface Bucket {
   readonly url: string;
   readonly accessKey: string;
   readonly secretKey: string;
+  readonly sessionToken?: string;
 }
 
-function curl({ accessKey, secretKey }: Bucket): string {
+function curl({ accessKey, secretKey, sessionToken }: Bucket): string {
   const signed = `--aws-sigv4 aws:amz:us-east-1:s3 -u '${accessKey}:${secretKey}' -H x-amz-content-sha256:UNSIGNED-PAYLOAD`;
-  return `curl -sS --fail-with-body --noproxy '*' --max-time 60 ${signed}`;
+  const token = sessionToken === undefined ? "" : ` -H x-amz-security-token:${sessionToken}`;
+  return `curl -sS --fail-with-body --noproxy '*' --max-time 60 ${signed}${token}`;
 }
 
 export const putObjects = (bucket: Bucket) =>

@@ -8,4 +8,7 @@ data:
   buckets: {{ join "," .Values.buckets | quote }}
   supernodes: {{ include "qdfs.addresses" (list . "supernode" (include "qdfs.supernodes" .) 7000) | quote }}
   datanodes: {{ include "qdfs.addresses" (list . "datanode" .Values.datanode.replicas 7101) | quote }}
+  {{- with (.Values.oidc).providers }}
+  oidc.toml: {{ toToml . | toJson }}
+  {{- end }}
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}

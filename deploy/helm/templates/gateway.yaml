@@ -1,6 +1,7 @@
 {{- $name := include "qdfs.name" . -}}
 {{- $own := list . "gateway" -}}
 {{- $tls := .Values.gateway.tlsSecret -}}
+{{- $oidc := default dict .Values.oidc -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $tls) -}}
 apiVersion: v1
 kind: Service
@@ -27,8 +28,12 @@ spec:
   template:
     metadata:
       labels: {{- include "qdfs.labels" $own | nindent 8 }}
-      {{- $evictable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "uploads" }}
-      annotations: {{ toJson (mergeOverwrite $evictable (default dict .Values.gateway.podAnnotations)) }}
+      {{- $annotations := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "uploads" }}
+      {{- with $oidc.providers }}
+      {{- /* Gateways read the providers at their start, so a change must replace them. */}}
+      {{- $_ := set $annotations "checksum/oidc" (toJson . | sha256sum) }}
+      {{- end }}
+      annotations: {{ toJson (mergeOverwrite $annotations (default dict .Values.gateway.podAnnotations)) }}
     spec:
       {{- include "qdfs.pod" $own | nindent 6 }}
       automountServiceAccountToken: false
@@ -48,6 +53,7 @@ spec:
             - >-
               until bash /config/any-ready.sh "$(</config/supernodes)"; do sleep 2; done;
               QDFS_SUPERNODE="${QDFS_SUPERNODE%@*}@$(</config/supernodes)" exec qdfs s3
+              {{- if $oidc.providers }} --oidc /config/oidc.toml{{ end }}
           env:
             # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
             - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-gateway, key: token } } }
@@ -87,12 +93,18 @@ spec:
             {{- if $tls }}
             - { name: tls, mountPath: /tls }
             {{- end }}
+            {{- if $oidc.existingSecret }}
+            - { name: oidc, mountPath: /oidc }
+            {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
         # Slow uploads keep their unfinished chunks here.
         - { name: uploads, emptyDir: { sizeLimit: {{ quote (default "20Gi" .Values.gateway.uploadsSizeLimit) }} } }
         {{- if $tls }}
         - { name: tls, secret: { secretName: {{ quote $tls }} } }
+        {{- end }}
+        {{- with $oidc.existingSecret }}
+        - { name: oidc, secret: { secretName: {{ quote . }} } }
         {{- end }}
 {{- if .Values.disruptionBudgets }}
 ---
