@@ -12,6 +12,7 @@ setDefaultTimeout(120_000);
 const HOUR_MS = 3_600_000;
 const FILE = { path: "/home/alice/a.txt" };
 const provider = new TestProvider();
+const moved = new TestProvider();
 let served: SharedConsole;
 
 function signIn(claims: object = {}): Promise<Visitor> {
@@ -24,11 +25,13 @@ function finish(cookie: string, answer: URLSearchParams | string, headers?: Reco
 }
 
 beforeAll(async () => {
+  const document = { ...(await (await fetch(provider.configUrl)).json()), scopes_supported: ["minio", "service_account"] };
+  moved.intercept = () => Response.json(document);
   served = await SharedConsole.start("open", {}, [
     provider.config({ displayName: "Company", sessionMsMax: 48 * HOUR_MS }),
     provider.config({ name: "fixed", redirectUri: "https://console.example.com/oauth_callback", scopes: ["groups"] }),
     provider.config({ name: "down", configUrl: `${provider.url}/missing` }),
-    provider.config({ name: "moved", isFromMinio: true, configUrl: `${provider.url}/moved` }),
+    moved.config({ name: "moved", isFromMinio: true }),
     provider.config({ name: "pods", hasButton: false }),
   ]);
   await served.buckets.create("home", "test");
@@ -45,6 +48,7 @@ beforeEach(() => {
 
 afterAll(async () => {
   provider[Symbol.dispose]();
+  moved[Symbol.dispose]();
   await served?.[Symbol.asyncDispose]();
 });
 
@@ -111,8 +115,6 @@ test("the callback is the configured one, or else that of the page", async () =>
 });
 
 test("a provider from MinIO's variables is asked for the scopes that it advertises for people", async () => {
-  const document = { ...(await (await fetch(provider.configUrl)).json()), scopes_supported: ["minio", "service_account"] };
-  provider.intercept = (path) => (path === "/moved" ? Response.json(document) : undefined);
   expect((await served.visit("moved")).asked.get("scope")).toBe("openid minio");
 });
 
