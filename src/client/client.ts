@@ -354,8 +354,9 @@ export class Client implements FileClient {
    */
   async names(prefix: string, options: NamesOptions = {}): Promise<NamePage> {
     const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false, reachMs, times, subdirectories } = options;
-    const { stamps, unchangedSinceMs } = options;
-    const request = { prefix, delimiter, after, limit, deleted, eventual, times, subdirectories, stamps, unchangedSinceMs };
+    const { stamps, soleOperations, unchangedSinceMs } = options;
+    const extras = { times, subdirectories, stamps, soleOperations, unchangedSinceMs };
+    const request = { prefix, delimiter, after, limit, deleted, eventual, ...extras };
     return await this.#ports.superNodes.call((server) => server.names(request), { reachMs, isIncomplete });
   }
 

@@ -72,6 +72,8 @@ export interface NamesOptions {
   readonly subdirectories?: boolean;
   /** Also ask for the stamp of each entry. An older SuperNode ignores this. */
   readonly stamps?: boolean;
+  /** Also ask for the operation that created each file with a single version. An older SuperNode ignores this. */
+  readonly soleOperations?: boolean;
   /** Also ask whether each common prefix has a file that is unchanged since this time. An older SuperNode ignores this. */
   readonly unchangedSinceMs?: number;
   /** How long to look for a SuperNode that answers. */

@@ -123,6 +123,8 @@ export interface CatalogueFile {
 export interface ListedFile extends CatalogueFile {
   /** The highest number that a version of the file ever had. Default: that of the current one. */
   readonly last?: number;
+  /** As in HeadSummary. Only S3 listings need it, so it is left out for files without an ETag, which saves a write. */
+  readonly soleOperation?: string | undefined;
   /** The versions in the head, the current one included. Default: only that one. */
   readonly kept?: readonly Pick<CatalogueFile, "version" | "writtenAtMs">[];
   /** The version with which the current file took the name over from another file or a deletion, if the head shows that. */

@@ -43,6 +43,7 @@ import {
   type Request,
   type SetAttributes,
   type SetLease,
+  type Share,
   type Take,
   type Version,
 } from "../core/wire/messages.ts";
@@ -106,6 +107,14 @@ export function checkConfirm({ path, indexes, from, stripes }: Confirm): void {
   if (stripes && indexes.length > SHARDS_ASKED_MAX) throw bad(`at most ${SHARDS_ASKED_MAX} stripes can be asked for at a time`);
   if (from) checkedName(path);
   if (indexes.length > CHUNKS_MAX) throw bad(`${indexes.length} chunks to confirm, but a version has at most ${CHUNKS_MAX}`);
+}
+
+/** @throws QdfsError BAD_PATH, BAD_REQUEST */
+export function checkShare(share: Share): void {
+  checkedName(share.from);
+  if (!isUpload(checkedName(share.path))) throw bad("only an upload can ask for the chunks of another file");
+  const problem = share.extents.length === 1 ? validateExtents(share) : "a shared part must have one extent";
+  if (problem !== undefined) throw bad(problem);
 }
 
 /** @throws QdfsError BAD_REQUEST */

@@ -24,6 +24,7 @@ import {
   checkRecord,
   checkRelease,
   checkShards,
+  checkShare,
   checkTake,
   olderCallerError,
   validateBallot,
@@ -263,6 +264,13 @@ export class Dispatcher {
           else if (confirm.stripes)
             reply({ confirmed: { missing: chunks.missing(confirm), stripes: chunks.stripesOf(confirm) } });
           else answer(chunks.missing(confirm));
+        },
+      },
+      share: {
+        admit: checkShare,
+        run: (share, reply, body) => {
+          beginOperation(share, body);
+          this.#answerLater(coordinator.share(share), () => reply({ confirmed: { missing: [] } }), reply);
         },
       },
       changes: { run: (asked, reply) => changes.answer(asked, reply) },

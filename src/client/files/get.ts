@@ -16,6 +16,8 @@ export type GetPorts = ReadPorts & DownloadPorts;
 /** What the command line gets: everything that is known about the version. */
 export interface FoundFile extends GetResult {
   readonly version: Version;
+  /** The register that holds the version and owns its chunks: that of the file, or one in the archive. */
+  readonly register: Path;
   /** Whether the file is known to keep no other version, which saves a call of `versions`. */
   readonly isOnlyVersion: boolean;
   /**
@@ -33,7 +35,7 @@ export interface FoundFile extends GetResult {
 export async function get(ports: GetPorts, path: Path, options: GetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
   const isOnlyVersion = register === path && read.head?.history.length === 0 && archivedCount(read.head) === 0;
-  const fields = { path, version, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read) };
+  const fields = { path, version, register, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read) };
   const withRange = (wanted: ByteRange | undefined): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
     if (bytes === undefined) {

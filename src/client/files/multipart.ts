@@ -12,25 +12,29 @@
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../core/base/register-name.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
 import {
+  CHUNK_BYTES_MAX,
   CHUNKS_MAX,
   EXTENTS_MAX,
   FILES_IN_FLIGHT,
   OPERATION_BUDGET_MS,
   PARTS_MAX,
+  QUORUM_TIMEOUT_MS,
   RACE_ATTEMPTS_MAX,
 } from "../../core/limits.ts";
 import { headAlone, isLive } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { chunkCountOf, sizedExtents } from "../../core/wire/extents.ts";
+import { chunkCountOf, type Extended, sizedExtents, sliceOf } from "../../core/wire/extents.ts";
 import type { NamePage, Version } from "../../core/wire/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectAttributes } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { change } from "./change.ts";
+import type { FoundFile } from "./get.ts";
 import { mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { preconditionOf } from "./preconditions.ts";
@@ -62,6 +66,18 @@ interface PartOptions {
   /** Called after the last byte. If it throws, the part is not stored. */
   readonly headers: () => Readonly<Record<string, string>>;
 }
+
+/** A range of a stored version, which is to become a part. */
+interface CopiedRange {
+  readonly source: Pick<FoundFile, "register" | "version">;
+  readonly startByte: number;
+  readonly sizeBytes: number;
+  /** The bytes of the range. They are always read to the end, so that the caller can compute the part's ETag from them. */
+  readonly content: AsyncIterable<Uint8Array>;
+}
+
+/** All parts must fit into one version. So each has one extent, with at most this many chunks if its size allows. */
+const PART_CHUNKS_MAX = Math.floor(CHUNKS_MAX / PARTS_MAX);
 
 type Names = (prefix: string, options: NamesOptions) => Promise<NamePage>;
 
@@ -112,7 +128,45 @@ export class MultipartUploads {
       fileHintBytes: hintOfPart(sizeHintBytes),
       beforeChunks: async () => ({}),
     });
-    const version = newVersion(uploaded, { headers: headers() }, this.#ports.runtime.clock.wallMs());
+    return await this.#storePart(of, number, uploaded, headers());
+  }
+
+  /**
+   * Like `put` with an ETag, for a range of a stored version. If possible, the part shares the chunks of its source, and no bytes
+   * are written.
+   */
+  async copy(of: MultipartUpload, number: number, range: CopiedRange, headers: PartOptions["headers"]): Promise<Part> {
+    const { content, sizeBytes } = range;
+    // The request fails at an older DataNode, or if the source has just been archived. Writing the bytes still works then.
+    const shared = await this.#share(of, range).catch(ignoreFailure);
+    if (shared === undefined) return await this.put(of, number, content, { sizeHintBytes: sizeBytes, hasEtag: true, headers });
+    await this.attributes(of);
+    for await (const _ of content);
+    return await this.#storePart(of, number, { ...shared, checksum: "" }, headers());
+  }
+
+  /** Makes the upload an owner of the range's chunks (P21). Returns undefined if they are not suitable for a part. */
+  async #share({ path, id }: MultipartUpload, { source, startByte, sizeBytes }: CopiedRange): Promise<Extended | undefined> {
+    const { holder, peers, router } = this.#ports;
+    const slice = sliceOf(source.version, startByte, sizeBytes);
+    const chunksMax = Math.max(PART_CHUNKS_MAX, Math.ceil(sizeBytes / CHUNK_BYTES_MAX));
+    if (slice === undefined || chunkCountOf(slice) > chunksMax) return undefined;
+    const share = { ...slice, path: multipartName(path, id), from: source.register };
+    const configuration = await holder.configurationOf(share.path);
+    const [node] = router.writeOrder(replicasOf(configuration));
+    if (node === undefined) return undefined;
+    // The coordinator may itself wait for a silent store, and then for others to fetch a chunk.
+    const { confirmed } = await peers.call(node, configuration, { share }, 3 * QUORUM_TIMEOUT_MS);
+    return confirmed ? slice : undefined;
+  }
+
+  async #storePart(
+    { path, id }: MultipartUpload,
+    number: number,
+    content: Extended & Pick<Version, "checksum">,
+    headers: Version["headers"],
+  ): Promise<Part> {
+    const version = newVersion(content, { headers }, this.#ports.runtime.clock.wallMs());
     await this.#store(partName(path, id, number), headCodec.encode(headAlone(version)), {});
     return { number, version };
   }
@@ -216,12 +270,9 @@ export class MultipartUploads {
   }
 }
 
-/**
- * The size hint for uploading a part, scaled up so that the part gets large enough chunks. All parts must fit into one version,
- * and each ends with a partial chunk. So a part may have CHUNKS_MAX / PARTS_MAX chunks, rounded down.
- */
+/** The size hint for uploading a part, scaled up so that the part gets at most PART_CHUNKS_MAX chunks. */
 export function hintOfPart(sizeBytes: number): number {
-  return Math.ceil(sizeBytes / Math.floor(CHUNKS_MAX / PARTS_MAX)) * CHUNKS_MAX;
+  return Math.ceil(sizeBytes / PART_CHUNKS_MAX) * CHUNKS_MAX;
 }
 
 /** Does the work for all items, in their order and FILES_IN_FLIGHT at a time. */

@@ -36,7 +36,7 @@ export function noteAnswer({ note, grant }: Caller, request: RequestBody, answer
     if (change !== undefined) note(change);
   } else if (outcome === "ACCESS_DENIED") {
     const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record ?? request.release;
-    note({ what: kindOf(request) ?? "unknown", path: about?.path, outcome });
+    note({ what: kindOf(request) ?? "unknown", path: (about ?? request.share)?.path, outcome });
   } else if (fetch || (read && read.want !== Want.BALLOT)) {
     if (read?.path === BACKUP_RUNS) return; // monitoring reads it all the time
     // A gateway looks at an object's ACL and tags before it decides about a request. That gives nobody the content.

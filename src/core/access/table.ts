@@ -56,6 +56,7 @@ const REQUESTS = {
   recheck: DATANODES,
   inspect: DATANODES,
   record: WRITERS, // as for storing a chunk
+  share: WRITERS,
 } as const satisfies Readonly<Record<RequestField | Special, readonly AccessRole[]>>;
 
 export type RequestField = Exclude<keyof RequestBody, "trace">;
@@ -194,15 +195,15 @@ function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant
 
 /** People and services may be limited to some directories. Undefined: the request stays within them. */
 function outside(
-  { mutate, read, fetch, settle, confirm, suspect, record, release }: RequestBody,
+  { mutate, read, fetch, settle, confirm, suspect, record, release, share }: RequestBody,
   grant: Grant,
 ): string | undefined {
   const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect ?? record ?? release;
   const problem = about ? validatePathAccess(grant, about.path) : undefined;
-  if (problem !== undefined || !mutate) return problem;
+  if (problem !== undefined || !(mutate || share)) return problem;
   // Check the claim's paths too, because other clients may finish the move with their own permissions.
-  const claim = claimIn(mutate);
-  const others = [mutate.copy?.from, claim?.to, claim?.from];
+  const claim = mutate ? claimIn(mutate) : undefined;
+  const others = [mutate?.copy?.from, claim?.to, claim?.from, share?.path, share?.from];
   return others.map((other) => (other ? validatePathAccess(grant, other) : undefined)).find((one) => one !== undefined);
 }
 

@@ -100,7 +100,7 @@ export function ownedIn(register: Path, head: Head): (chunk: ChunkId) => boolean
 }
 
 /** The requests that ask the stores of a version's chunks what they hold: one for each store and upload. */
-export function confirmsOf(map: ClusterMap, path: Path, version: Version): readonly AtStore[] {
+export function confirmsOf(map: ClusterMap, path: Path, version: Pick<Version, "extents">): readonly AtStore[] {
   const all = new Map<string, AtStore & { readonly confirm: { indexes: number[]; configurations: number[] } }>();
   for (const { upload, first, checksums } of version.extents) {
     for (let index = first; index < first + checksums.length / CHECKSUM_BYTES; index += 1) {

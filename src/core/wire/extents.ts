@@ -10,7 +10,7 @@ export interface NamedChunk {
   readonly checksum: string;
 }
 
-type Extended = Pick<Version, "extents" | "sizeBytes">;
+export type Extended = Pick<Version, "extents" | "sizeBytes">;
 
 /** The name of a chunk: the upload that stored it, and its place there. */
 export function chunkId(upload: string, index: number): ChunkId {
@@ -77,6 +77,25 @@ export function chunkAt(
       return chunk && { chunk, startByte: startByte + at * extent.chunkSizeBytes };
     }
     startByte += extent.sizeBytes;
+  }
+  return undefined;
+}
+
+/** A range of a version as content of its own. Undefined unless the range consists of whole chunks of one extent. */
+export function sliceOf(version: Extended, startByte: number, sizeBytes: number): Extended | undefined {
+  let start = startByte;
+  for (const extent of sizedExtents(version)) {
+    if (start >= extent.sizeBytes) {
+      start -= extent.sizeBytes;
+      continue;
+    }
+    const { upload, chunkSizeBytes, first } = extent;
+    const end = start + sizeBytes;
+    const endsWithChunk = end === extent.sizeBytes || (end < extent.sizeBytes && end % chunkSizeBytes === 0);
+    if (sizeBytes === 0 || start % chunkSizeBytes !== 0 || !endsWithChunk) return undefined;
+    const [from, to] = [start / chunkSizeBytes, Math.ceil(end / chunkSizeBytes)];
+    const checksums = extent.checksums.subarray(from * CHECKSUM_BYTES, to * CHECKSUM_BYTES);
+    return { sizeBytes, extents: [{ upload, chunkSizeBytes, checksums, first: first + from, sizeBytes: 0 }] };
   }
   return undefined;
 }

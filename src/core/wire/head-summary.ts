@@ -37,6 +37,8 @@ export interface HeadSummary {
   readonly storedBytes: number;
   /** Number of earlier versions that are kept. Deletions only count if they are archived. */
   readonly oldVersions: number;
+  /** The operation (`random`) that created the current version, if that is the only kept one and not a deletion. */
+  readonly soleOperation: string | undefined;
   /** The highest number that a version of the file ever had. */
   readonly last: number;
   /** The versions in the head, the current one first. */
@@ -184,17 +186,25 @@ function readHead(reader: StrictReader): HeadSummary {
     }
   }
   const archive = readArchive(reader);
+  const isSole = versions.length === 1 && archive.count === 0 && !current?.tombstone;
   const isMoved = current?.tombstone && isOldName(versions, ({ isMove }) => isMove === true);
   return {
     current: current ?? emptyVersion(),
     previous,
     storedBytes: asCount(storedBytes + archive.storedBytes),
     oldVersions: asCount(oldVersions + archive.count),
+    soleOperation: isSole ? currentOperation(reader) : undefined,
     last: Math.max(current?.version ?? 0, archive.last),
     kept,
     replacing,
     ...(isMoved && { movedBytes: versions.find(({ tombstone }) => !tombstone)?.sizeBytes ?? 0 }),
   };
+}
+
+/** The operation that created the current version. This rewinds the reader. */
+function currentOperation(reader: StrictReader): string {
+  reader.pos = 0;
+  return readOperation(reader, nextVersion(reader) ?? 0);
 }
 
 /** A damaged head can say anything. If the catalogue stored an impossible sum, it would report its database as damaged. */

@@ -269,6 +269,7 @@ export interface RequestBody {
   readonly inspect?: Inspect | null;
   readonly reclaim?: Reclaim | null;
   readonly uncache?: Uncache | null;
+  readonly share?: Share | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -556,6 +557,19 @@ export interface Confirm {
   readonly from?: Path;
   /** also say which of the chunks have a stripe here; at most SHARDS_ASKED_MAX chunks */
   readonly stripes?: boolean;
+}
+
+/**
+ * Makes a multipart upload an owner of chunks that another register owns (P21). The answer is an empty Confirmed, once W stores
+ * have done so for each chunk. Servers before 0.5.0 refuse this request.
+ */
+export interface Share {
+  /** the register of the upload */
+  readonly path: Path;
+  readonly from: Path;
+  /** as in a version of `sizeBytes` */
+  readonly extents: readonly Extent[];
+  readonly sizeBytes: number;
 }
 
 /** Answered as soon as there are entries after `after`, or after wait_ms. */
@@ -2056,6 +2070,8 @@ export interface NamesRequest {
    * 0.5.0 ignore this field.
    */
   readonly unchangedSinceMs?: number;
+  /** give entries their `soleOperation`. Servers before 0.5.0 ignore this */
+  readonly soleOperations?: boolean;
   /** as in ListRequest */
   readonly known?: string;
 }
@@ -2082,6 +2098,8 @@ export interface NameEntry {
   readonly stamp?: string;
   /** With `unchangedSinceMs`: the common prefix has such a file. False proves nothing, because the search is short. */
   readonly hasUnchanged?: boolean;
+  /** If set, the file keeps only this version, and the operation with this `random` created it. Empty proves nothing. */
+  readonly soleOperation?: string;
 }
 
 export interface NamePage {
@@ -3069,6 +3087,7 @@ export interface Messages {
   readonly Discard: Discard;
   readonly Settle: Settle;
   readonly Confirm: Confirm;
+  readonly Share: Share;
   readonly Changes: Changes;
   readonly Sequence: Sequence;
   readonly Suspect: Suspect;

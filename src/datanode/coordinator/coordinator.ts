@@ -20,7 +20,7 @@ import { mustStay } from "../../core/register/history.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { leasesOfCurrent } from "../../core/register/leases.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
-import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../core/wire/messages.ts";
+import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Share, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -114,6 +114,11 @@ export class Coordinator {
     const { put, leases } = await copiedVersion(this.#parts, this.#settler, asked);
     const copy = { ...asked, move: asked.move && { ...asked.move, leases } };
     return { path, operation, attempt, budgetMs, ack, precondition, fence, put, copy };
+  }
+
+  /** Makes an upload another owner of chunks. @throws QdfsError CHUNKS_MISSING, STORAGE_FULL */
+  share(share: Share): Promise<void> {
+    return this.#parts.chunks.confirm(share.path, share, share.from);
   }
 
   settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {

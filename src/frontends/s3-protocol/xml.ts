@@ -36,9 +36,11 @@ function documentOf(root: string, name: string, content: string): string {
   return DECLARATION + enclosed(name, WITH_EXACT_NAMES.has(root) ? content : content.replace(FORBIDDEN_REFERENCE, "\ufffd"));
 }
 
-function escaped(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: names of objects may contain them
-  return text.replace(/[&<>"\x00-\x1f\ufffe\uffff]/g, (found) => ESCAPES[found] ?? `&#${found.charCodeAt(0)};`);
+// biome-ignore lint/suspicious/noControlCharactersInRegex: names of objects may contain them
+const SPECIAL = /[&<>"\x00-\x1f\ufffe\uffff]/g;
+
+function referenceTo(character: string): string {
+  return ESCAPES[character] ?? `&#${character.charCodeAt(0)};`;
 }
 
 function element(name: string, value: XmlValue): string {
@@ -48,17 +50,19 @@ function element(name: string, value: XmlValue): string {
 }
 
 function contentOf(value: string | number | boolean | XmlElements): string {
-  return typeof value === "object" ? elements(value) : escaped(String(value));
+  if (typeof value === "string") return value.replace(SPECIAL, referenceTo);
+  return typeof value === "object" ? elements(value) : String(value);
 }
 
 function enclosed(name: string, content: string): string {
-  return `<${name}>${content}</${name.split(" ", 1)[0]}>`;
+  const space = name.indexOf(" ");
+  return `<${name}>${content}</${space === -1 ? name : name.slice(0, space)}>`;
 }
 
 function elements(value: XmlElements): string {
-  return Object.entries(value)
-    .map(([name, each]) => element(name, each))
-    .join("");
+  let text = "";
+  for (const name in value) text += element(name, value[name]);
+  return text;
 }
 
 /** `Array.isArray` does not narrow readonly arrays. */

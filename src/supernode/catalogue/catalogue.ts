@@ -325,5 +325,6 @@ function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSum
     last,
     kept,
     replacing,
+    soleOperation: content.etag === "" ? undefined : head.soleOperation,
   };
 }

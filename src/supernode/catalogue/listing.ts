@@ -73,14 +73,14 @@ export class Listing {
 
   async names(request: NamesRequest): Promise<NamePage> {
     const incomplete = await this.#complete(request.eventual);
-    const { prefix, delimiter, after, deleted, times, subdirectories, stamps, unchangedSinceMs } = request;
+    const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
     // Commit now, so that a mount's directory queries do not also have to wait for the next periodic commit.
     if ((times || subdirectories) && request.eventual) this.#catalogue.commit();
     const page =
       subdirectories && isMarker(prefix)
         ? this.#subdirectories(prefix, limit)
-        : this.#store.names({ prefix, delimiter, after, deleted, limit, stamps, unchangedSinceMs });
+        : this.#store.names({ prefix, delimiter, after, deleted, limit, stamps, soleOperations, unchangedSinceMs });
     return { ...(times ? this.#withTimes(prefix, page) : page), incomplete };
   }
 

@@ -166,3 +166,15 @@ test.if(LONG)("the first page of a large directory costs about as much as that o
   const large = firstPageMs(60, 1000);
   expect(large).toBeLessThan(5 * small + 2);
 });
+
+test("a sole operation does not count after an older release has changed its file", () => {
+  const { store, path, reopen, dispose } = onDisk((file) => SqliteCatalogueStore.open(file));
+  store.apply({ files: ["/a", "/b"].map((name) => ({ ...fileOf(name, 1), soleOperation: `of ${name}` })) });
+  store.close();
+  const older = Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: CATALOGUE_MIGRATIONS });
+  older.transaction(() => older.prepare("UPDATE files SET counter = counter + 1 WHERE path = '/b'").run(), 0);
+  older.close();
+  const { entries } = reopen().names({ prefix: "/", delimiter: "", after: "", limit: 9, deleted: true, soleOperations: true });
+  expect(entries.map(({ soleOperation }) => soleOperation)).toEqual(["of /a", undefined]);
+  dispose();
+});

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { CONTROL_CALLS, callRefusalOf } from "../../../src/core/access/control-calls.ts";
 import { checkChunk, covers, kindOf, refusalOf } from "../../../src/core/access/table.ts";
 import type { AccessRole } from "../../../src/core/base/ids.ts";
+import { multipartName } from "../../../src/core/base/register-name.ts";
 import type { Caller } from "../../../src/core/ports.ts";
 import { CALL_NAMES, type CallName, methodOf } from "../../../src/core/wire/calls.ts";
 import { RPCS } from "../../../src/core/wire/generated/rpcs.ts";
@@ -44,6 +45,13 @@ describe("a session", () => {
 
   test("answers everything in an open cluster", () => {
     expect(refusal({ rescan: { of: [] } }, ANYONE)).toBeUndefined();
+  });
+
+  test("lets a writer share chunks only if it has access to both files", () => {
+    const share = { path: multipartName("/b/copy", "00112233445566aa"), from: "/a/source", extents: [], sizeBytes: 0 };
+    expect(whoMay({ share })).toEqual(["writer", "admin"]);
+    const refusals = [["/a"], ["/b"], ["/a", "/b"]].map((prefixes) => refusal({ share }, caller("writer", prefixes)));
+    expect(refusals).toEqual(["ACCESS_DENIED", "ACCESS_DENIED", undefined]);
   });
 
   test("lets everybody read, and writers write", () => {

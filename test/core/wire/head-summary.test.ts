@@ -78,6 +78,8 @@ describe("the summary of a head", () => {
         const archived = [...archivedBelow(decoded, Number.POSITIVE_INFINITY)];
         expect(summary.oldVersions).toBe(decoded.history.filter(({ tombstone }) => !tombstone).length + archived.length);
         const versions = [decoded.current, ...decoded.history];
+        const isSole = versions.length + archived.length === 1 && !decoded.current.tombstone;
+        expect(summary.soleOperation).toBe(isSole ? named[0] : undefined);
         expect(summary.last).toBe(Math.max(decoded.current.version, decoded.older?.last ?? 0));
         expect(summary.kept).toEqual(versions.map(({ version, writtenAtMs }) => ({ version, writtenAtMs })));
         const other = versions.findIndex((one) => fileIdOf(one) !== fileIdOf(decoded.current));

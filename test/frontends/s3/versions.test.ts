@@ -1,11 +1,12 @@
 /** Versions as S3 clients see them, through a real gateway. What S3 itself answers was recorded by the authors of LocalStack. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { Client } from "../../../src/client/client.ts";
 import { LONG } from "../../support/long.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const VERSIONED = ["history", "markers", "pages", "named", "full"] as const;
+const VERSIONED = ["history", "markers", "pages", "named", "full", "sole"] as const;
 let s3: ServedS3;
 
 async function setVersioning(bucket: string, status: string): Promise<number> {
@@ -181,4 +182,25 @@ test.if(LONG)("a null version stays, however many versions follow it", async () 
   expect((await s3.send("GET", "/earlier/a?versionId=null")).text).toBe("before");
   for (const id of ids) await idOf("DELETE", `/earlier/a?versionId=${id}`);
   expect((await s3.send("GET", "/earlier/a")).text).toBe("before");
+});
+
+test("a listing reads only the heads of objects with a history, and is the same with an older SuperNode", async () => {
+  await s3.send("PUT", "/sole/one", "1", { "x-amz-storage-class": "STANDARD_IA" });
+  for (const key of ["deleted", "discarded", "two"]) await idOf("PUT", `/sole/${key}`, "1");
+  await list("sole");
+  for (const key of ["deleted", "marked"]) await idOf("DELETE", `/sole/${key}`);
+  for (const key of ["marked", "two"]) await idOf("PUT", `/sole/${key}`, "2");
+  await idOf("DELETE", `/sole/discarded?versionId=${await idOf("PUT", "/sole/discarded", "2")}`);
+  const pages = () =>
+    Promise.all(["", "&delimiter=/", "&max-keys=3"].map(async (query) => (await s3.send("GET", `/sole?versions${query}`)).text));
+  using reads = spyOn(Client.prototype, "versions");
+  const keysRead = () => [...new Set(reads.mock.calls.map(([path]) => path.replace("/sole/", "")))].sort();
+  const fromCatalogue = await pages();
+  expect(keysRead()).toEqual(["deleted", "marked", "two"]);
+  const { names } = Client.prototype;
+  using _ = spyOn(Client.prototype, "names").mockImplementation(function (this: Client, prefix, options) {
+    return names.call(this, prefix, { ...options, soleOperations: false });
+  });
+  expect(await pages()).toEqual(fromCatalogue);
+  expect(keysRead()).toHaveLength(5);
 });

@@ -81,6 +81,7 @@ export class MemoryEventStore implements EventStore {
 
 export class MemoryCatalogueStore implements CatalogueStore {
   readonly #files = new Map<Path, CatalogueFile>();
+  readonly #soleOperations = new WeakMap<CatalogueFile, string>();
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
   readonly #heard = new Map<string, Heard>();
@@ -97,13 +98,14 @@ export class MemoryCatalogueStore implements CatalogueStore {
   apply({ files, erased, cursors, heard }: CatalogueWrites): void {
     const changes = new DirectoryChanges();
     for (const listed of files) {
-      const { last: _last, kept: _kept, replacing: _replacing, ...file } = listed;
+      const { last: _last, kept: _kept, replacing: _replacing, soleOperation, ...file } = listed;
       const before = this.#logged(file.path);
       if (before !== undefined && compareBallots(file.ballot, before.file.ballot) <= 0) continue;
       const steps = noteListed(this.#log, before, listed);
       changes.listed(before?.file, listed);
       this.#files.set(file.path, file);
       if (steps !== undefined) this.#steps.set(file.path, steps);
+      if (steps !== undefined && soleOperation) this.#soleOperations.set(file, soleOperation);
     }
     for (const gone of erased ?? []) {
       const before = this.#logged(gone.path);
@@ -171,8 +173,12 @@ export class MemoryCatalogueStore implements CatalogueStore {
     const files = [...this.#files.values()].filter(
       ({ path, tombstone }) => (query.deleted || !tombstone) && compareUtf8(path, from) >= 0 && compareUtf8(path, end) < 0,
     );
-    const stamped = (file: CatalogueFile): NameEntry => ({ ...nameEntry(file), stamp: formatBallot(file.ballot) });
-    return namePage(query, files.map(query.stamps && query.delimiter === "" ? stamped : nameEntry), (below) => this.names(below));
+    const entryOf = (file: CatalogueFile): NameEntry => {
+      const soleOperation = query.soleOperations && this.#soleOperations.get(file);
+      const stamp = query.stamps && query.delimiter === "" && formatBallot(file.ballot);
+      return { ...nameEntry(file), ...(soleOperation && { soleOperation }), ...(stamp && { stamp }) };
+    };
+    return namePage(query, files.map(entryOf), (below) => this.names(below));
   }
 
   usage(prefix: Path): CatalogueUsage {

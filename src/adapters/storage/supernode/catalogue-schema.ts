@@ -25,6 +25,8 @@
  *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last reported about itself (P34)
  *   log               one row: id TEXT, sequence, erased, as CatalogueLog in supernode-ports.ts
  *   directory_times   marker TEXT PRIMARY KEY, changed INTEGER: when the directory's entries last changed (directory-times.ts)
+ *   sole_operations   sequence INTEGER PRIMARY KEY, configuration, counter, node, written, operation: `soleOperation` of the file
+ *                     with this sequence number. With that key, new rows are appended
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
@@ -98,9 +100,18 @@ export const CATALOGUE_MIGRATIONS = [
   "CREATE TABLE heard (disk TEXT PRIMARY KEY, run TEXT NOT NULL, commits INTEGER NOT NULL) STRICT, WITHOUT ROWID;",
 ];
 
-/** Releases before 0.3.0 ignore this table, so they can still open the catalogue. */
-export const CATALOGUE_ADDITIONS =
-  "CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+/** Releases that do not know these tables ignore them, so they can still open the catalogue. */
+export const CATALOGUE_ADDITIONS = `
+  CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS sole_operations (
+    sequence INTEGER PRIMARY KEY,
+    configuration INTEGER NOT NULL,
+    counter INTEGER NOT NULL,
+    node INTEGER NOT NULL,
+    written INTEGER NOT NULL,
+    operation TEXT NOT NULL
+  ) STRICT;
+`;
 
 /**
  * Releases before 0.4.0 need an index with this name to list a directory. Ordered by path, it costs a page write for each file
@@ -147,9 +158,18 @@ export type ListedRow = readonly [
   checksum: string,
   kind: number,
   etag: string,
+  soleOperation?: string | null,
   stamp?: string,
 ];
 const LISTED = "deleted, path, version, size, modified, written, author, checksum, kind, etag";
+/**
+ * A file's sole operation, if the parameter is true. Releases before 0.5.0 change `files` alone, and may reuse sequence numbers
+ * when they rebuild it. So a row counts only if it was written for the same head.
+ */
+const SOLE_OPERATION = `iif(?, (
+  SELECT operation FROM sole_operations AS sole WHERE sole.sequence = files.sequence AND sole.written = files.written
+    AND (sole.configuration, sole.counter, sole.node) = (files.configuration, files.counter, files.node)
+), NULL)`;
 
 /** Checks that the numbers of a row are possible. @throws QdfsError DATA_DIR_UNUSABLE */
 export function checkedFileRow(row: FileRow): FileRow {
@@ -195,15 +215,17 @@ export function catalogueStatements(database: Database) {
       "SELECT * FROM files INDEXED BY files_by_sequence WHERE sequence > ? ORDER BY sequence LIMIT ?",
     ),
     remove: database.prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
+    putSoleOperation: database.prepare<[]>("INSERT OR REPLACE INTO sole_operations VALUES (?, ?, ?, ?, ?, ?)"),
+    dropSoleOperation: database.prepare<[]>("DELETE FROM sole_operations WHERE sequence = ?"),
     filesBelow: database.prepare<ListedRow>(
       `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND kind & ? = 0 AND ${WANTED}
        ORDER BY path LIMIT ?`,
     ),
     names: database.prepare<ListedRow>(
-      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
+      `SELECT ${LISTED}, ${SOLE_OPERATION} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
     ),
     stampedNames: database.prepare<ListedRow>(
-      `SELECT ${LISTED}, configuration || '.' || counter || '.' || node FROM files
+      `SELECT ${LISTED}, ${SOLE_OPERATION}, configuration || '.' || counter || '.' || node FROM files
        WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
     ),
     // The first name of each common prefix, and all names without one. Each step skips the other names of a common prefix.
@@ -224,7 +246,7 @@ export function catalogueStatements(database: Database) {
         FROM found CROSS JOIN asked WHERE found.path IS NOT NULL
         LIMIT ?
       )
-      SELECT ${LISTED.replace(/\w+/g, "files.$&")} FROM found CROSS JOIN asked CROSS JOIN files
+      SELECT ${LISTED.replace(/\w+/g, "files.$&")}, ${SOLE_OPERATION} FROM found CROSS JOIN asked CROSS JOIN files
       ON files.deleted = asked.deleted AND files.path = found.path
     `),
     holds: database.prepare<[number]>(`SELECT 1 FROM files WHERE deleted = ? AND path >= ? AND path < ? AND ${WANTED} LIMIT 1`),
@@ -278,7 +300,7 @@ export function catalogueStatements(database: Database) {
     putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
     log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
     putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
-    clear: ["files", "directories", "directory_times", "totals", "cursors", "log"].map((table) =>
+    clear: ["files", "directories", "directory_times", "sole_operations", "totals", "cursors", "log"].map((table) =>
       database.prepare<[]>(`DELETE FROM ${table}`),
     ),
   };

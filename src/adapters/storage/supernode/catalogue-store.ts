@@ -128,7 +128,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     const counts = new Counts();
     const changes = new DirectoryChanges();
     const log = { ...this.#log };
-    const logBytes = (2 + 3 * writes.files.length + 3 * (writes.erased?.length ?? 0)) * this.#database.pageBytes;
+    const logBytes = (3 + 3 * writes.files.length + 3 * (writes.erased?.length ?? 0)) * this.#database.pageBytes;
     try {
       this.#database.transaction(() => {
         for (const file of writes.files) this.#list(file, counts, log, changes);
@@ -184,9 +184,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #readNames(query: NamesQuery): FoundNames {
     const { prefix, delimiter, limit } = query;
     const { from, end, behind } = nameRange(query);
+    const withSole = query.soleOperations ? 1 : 0;
     const rows = (deleted: 0 | 1): ListedRow[] => {
-      if (delimiter === "") return this.#sql[query.stamps ? "stampedNames" : "names"].rows(deleted, from, end, limit + 1);
-      return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1);
+      if (delimiter === "")
+        return this.#sql[query.stamps ? "stampedNames" : "names"].rows(withSole, deleted, from, end, limit + 1);
+      return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1, withSole);
     };
     const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
     return namePage(query, found.map(nameEntry), (below) => this.#readNames(below));
@@ -321,6 +323,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       if (compareBallots(file.ballot, before.ballot) <= 0) return;
       counts.add(before, -1);
       this.#deleted.add(before, -1);
+      this.#sql.dropSoleOperation.run(sequenceOf(logged?.steps));
       if (before.tombstone !== file.tombstone) this.#sql.remove.run(before.tombstone ? 1 : 0, file.path);
     }
     counts.add(file, 1);
@@ -347,6 +350,8 @@ export class SqliteCatalogueStore implements CatalogueStore {
       sequenceOf(steps),
       steps === undefined ? "" : stepsText(steps),
     );
+    if (steps !== undefined && file.soleOperation)
+      this.#sql.putSoleOperation.run(sequenceOf(steps), configuration, counter, node, writtenAtMs, file.soleOperation);
   }
 
   #erase(gone: ErasedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
@@ -356,6 +361,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#deleted.add(logged.file, -1);
     changes.erased(logged.file, gone);
     noteErased(log, logged, gone);
+    this.#sql.dropSoleOperation.run(sequenceOf(logged.steps));
     this.#sql.remove.run(logged.file.tombstone ? 1 : 0, gone.path);
   }
 
@@ -471,7 +477,8 @@ function labelsIn(kind: number): { readonly labels?: number } {
 }
 
 function nameEntry(row: ListedRow): NameEntry {
-  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag, stamp] = checkedListedRow(row);
+  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag, soleOperation, stamp] =
+    checkedListedRow(row);
   return {
     name,
     group: false,
@@ -483,6 +490,7 @@ function nameEntry(row: ListedRow): NameEntry {
     checksum,
     etag,
     ...labelsIn(kind),
+    ...(soleOperation && { soleOperation }),
     ...(stamp !== undefined && { stamp }),
   };
 }

@@ -409,6 +409,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 362: if (m.inspect === undefined) body += 1; m.inspect = m.inspect == null && !r.merges ? readInspect(r, r.enter()) : r.merged(tag, m.inspect, readInspect); break;
       case 482: if (m.reclaim === undefined) body += 1; m.reclaim = m.reclaim == null && !r.merges ? readReclaim(r, r.enter()) : r.merged(tag, m.reclaim, readReclaim); break;
       case 490: if (m.uncache === undefined) body += 1; m.uncache = m.uncache == null && !r.merges ? readUncache(r, r.enter()) : r.merged(tag, m.uncache, readUncache); break;
+      case 562: if (m.share === undefined) body += 1; m.share = m.share == null && !r.merges ? readShare(r, r.enter()) : r.merged(tag, m.share, readShare); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -448,6 +449,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
   if (m.reclaim != null) { w.uint32(482).fork(); writeReclaim(w, m.reclaim); w.ldelim(); }
   if (m.uncache != null) { w.uint32(490).fork(); writeUncache(w, m.uncache); w.ldelim(); }
+  if (m.share != null) { w.uint32(562).fork(); writeShare(w, m.share); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -1016,6 +1018,27 @@ function writeConfirm(w: DirectWriter, m: Message): void {
   if (m.configurations?.length > 0) { w.uint32(34).fork(); for (const value of m.configurations) w.uint32(value); w.ldelim(); }
   if (m.from != null) w.uint32(42).string(m.from);
   if (m.stripes != null) w.uint32(48).bool(m.stripes);
+}
+function readShare(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", from: "", extents: [], sizeBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 18: m.from = r.string(); break;
+      case 26: m.extents.push(readExtent(r, r.enter())); break;
+      case 32: m.sizeBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeShare(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.from != null) w.uint32(18).string(m.from);
+  if (m.extents != null) for (const value of m.extents) { w.uint32(26).fork(); writeExtent(w, value); w.ldelim(); }
+  if (m.sizeBytes != null) w.uint32(32).uint64(m.sizeBytes);
 }
 function readChanges(r: StrictReader, outer: number): Message {
   const m: Message = { after: 0, limit: 0, waitMs: 0, heads: false };
@@ -3830,7 +3853,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, known: "" };
+  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, soleOperations: false, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3844,6 +3867,7 @@ function readNamesRequest(r: StrictReader, outer: number): Message {
       case 88: m.subdirectories = r.bool(); break;
       case 96: m.stamps = r.bool(); break;
       case 104: m.unchangedSinceMs = r.int64(); break;
+      case 112: m.soleOperations = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -3862,10 +3886,11 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.subdirectories != null) w.uint32(88).bool(m.subdirectories);
   if (m.stamps != null) w.uint32(96).bool(m.stamps);
   if (m.unchangedSinceMs != null) w.uint32(104).int64(m.unchangedSinceMs);
+  if (m.soleOperations != null) w.uint32(112).bool(m.soleOperations);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", labels: 0, changedAtUs: 0, stamp: "", hasUnchanged: false };
+  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", labels: 0, changedAtUs: 0, stamp: "", hasUnchanged: false, soleOperation: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3882,6 +3907,7 @@ function readNameEntry(r: StrictReader, outer: number): Message {
       case 120: m.changedAtUs = r.int64(); break;
       case 130: m.stamp = r.string(); break;
       case 136: m.hasUnchanged = r.bool(); break;
+      case 146: m.soleOperation = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3902,6 +3928,7 @@ function writeNameEntry(w: DirectWriter, m: Message): void {
   if (m.changedAtUs != null) w.uint32(120).int64(m.changedAtUs);
   if (m.stamp != null) w.uint32(130).string(m.stamp);
   if (m.hasUnchanged != null) w.uint32(136).bool(m.hasUnchanged);
+  if (m.soleOperation != null) w.uint32(146).string(m.soleOperation);
 }
 function readNamePage(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], more: false, incomplete: "", changedAtUs: 0, tag: "" };
@@ -5808,6 +5835,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Discard: { read: readDiscard, write: writeDiscard },
   Settle: { read: readSettle, write: writeSettle },
   Confirm: { read: readConfirm, write: writeConfirm },
+  Share: { read: readShare, write: writeShare },
   Changes: { read: readChanges, write: writeChanges },
   Sequence: { read: readSequence, write: writeSequence },
   Suspect: { read: readSuspect, write: writeSuspect },

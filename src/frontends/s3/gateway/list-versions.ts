@@ -1,6 +1,6 @@
 /** Lists the versions of all objects. Like every S3 listing, it fails rather than return an incomplete result. */
 
-import type { Periods } from "../../../core/cluster/retention/versioning.ts";
+import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import type { NameEntry } from "../../../core/wire/messages.ts";
 import { labelElements, labelsOf } from "../../../core/wire/object-labels.ts";
@@ -62,9 +62,8 @@ interface ItemPage {
 }
 
 async function itemPage(call: Call, keyMarker: string, idMarker: string, limit: number): Promise<ItemPage> {
-  const items: Item[] = [];
   // One item more than asked for shows that there is another page.
-  if (limit > 0) for await (const item of itemsAfter(call, keyMarker, idMarker, limit)) if (items.push(item) > limit) break;
+  const items = limit === 0 ? [] : await itemsAfter(call, keyMarker, idMarker, limit + 1);
   const next = items.length > limit ? items[limit - 1] : undefined;
   return { shown: items.slice(0, limit), next };
 }
@@ -72,47 +71,68 @@ async function itemPage(call: Call, keyMarker: string, idMarker: string, limit: 
 /** Each object of a view has only the null version. */
 async function itemPageOfView(call: Call, keyMarker: string, limit: number): Promise<ItemPage> {
   const { entries, next } = await pageOf(call, keyMarker, limit);
-  const items = await Promise.all(entries.map((entry) => Array.fromAsync(itemsOf(call, entry, []))));
-  return { shown: items.flat(), next: next === undefined ? undefined : { name: next } };
+  const shown = entries.flatMap((entry) => listedItems(call, entry, []) ?? []);
+  return { shown, next: next === undefined ? undefined : { name: next } };
 }
 
-/** Yields all items after the markers, in order. Prefetches the versions of a few objects, but not many more than `limit`. */
-async function* itemsAfter(call: Call, keyMarker: string, idMarker: string, limit: number): AsyncGenerator<Item, undefined> {
+/** The first `count` items after the markers, in order. */
+async function itemsAfter(call: Call, keyMarker: string, idMarker: string, count: number): Promise<readonly Item[]> {
   const { bucket, query } = call.request;
   const { versioned } = await call.buckets.require(bucket);
+  const items: Item[] = [];
   if (idMarker !== "" && keyMarker.startsWith(query.get("prefix") ?? "") && commonPrefixOf(call, keyMarker) === undefined) {
     const path = nameOf({ bucket, key: keyMarker });
     const named = parseId(idMarker, "version-id-marker");
     const below = named?.version ?? (await storedAs(call, path, versioned, NULL).next()).value?.version;
-    yield* versionsOf(call, keyMarker, versioned, below);
+    for await (const item of versionsOf(call, keyMarker, versioned, below)) if (items.push(item) === count) break;
   }
-  const ahead = Math.min(limit + 1, FILES_IN_FLIGHT);
-  for (let after: string | undefined = keyMarker; after !== undefined; ) {
-    const { entries, next } = await pageOf(call, after, NAMES_MAX, versioned.length > 0);
-    for (let from = 0; from < entries.length; from += ahead) {
-      const some = entries.slice(from, from + ahead).map((entry) => itemsOf(call, entry, versioned));
-      const firsts = await Promise.all(some.map((items) => items.next()));
-      for (const [at, items] of some.entries()) {
-        const first = firsts[at];
-        if (first?.value !== undefined) yield first.value;
-        yield* items;
-      }
-    }
+  for (let after: string | undefined = keyMarker; after !== undefined && items.length < count; ) {
+    // The first page is enough, unless some of its names have no visible version.
+    const { entries, next } = await pageOf(call, after, after === keyMarker ? count : NAMES_MAX, versioned.length > 0);
+    const ahead = Math.min(count, FILES_IN_FLIGHT);
+    for (let from = 0; from < entries.length && items.length < count; from += ahead)
+      items.push(...(await itemsOf(call, entries.slice(from, from + ahead), versioned, count - items.length)));
     after = next;
   }
+  return items;
 }
 
-async function* itemsOf(call: Call, entry: NameEntry, periods: Periods): AsyncGenerator<Item, undefined> {
-  const { name, group, deleted, writtenAtMs, sizeBytes } = entry;
-  if (group) {
-    const isShown = periods.length === 0 || (await call.buckets.hasVersions(periods, nameOf({ ...call.request, key: name })));
-    if (isShown) yield { name, kind: "CommonPrefixes", elements: { Prefix: encoder(call)(name) } };
-  } else if (hasBegun(periods, writtenAtMs)) yield* versionsOf(call, name, periods);
-  else if (!deleted) {
-    const attributes = { id: NULL, isLatest: true, writtenAtMs };
-    const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes, entry.labels) };
-    yield { name, kind: "Version", elements, object: { key: name, version: entry.version } };
+/** The first `count` items of these entries. The heads that have to be read for them are read at the same time. */
+async function itemsOf(call: Call, entries: readonly NameEntry[], periods: Periods, count: number): Promise<readonly Item[]> {
+  const begun = entries.map(async (entry): Promise<{ first: readonly Item[]; rest?: AsyncIterable<Item> }> => {
+    const listed = listedItems(call, entry, periods);
+    if (listed !== undefined) return { first: listed };
+    if (entry.group) {
+      const isShown = await call.buckets.hasVersions(periods, nameOf({ ...call.request, key: entry.name }));
+      return { first: isShown ? [prefixItem(call, entry.name)] : [] };
+    }
+    const rest = versionsOf(call, entry.name, periods);
+    const { value } = await rest.next();
+    return { first: value === undefined ? [] : [value], rest };
+  });
+  const items: Item[] = [];
+  for (const { first, rest } of await Promise.all(begun)) {
+    if (items.push(...first) === count) return items;
+    if (rest !== undefined) for await (const item of rest) if (items.push(item) === count) return items;
   }
+  return items;
+}
+
+/** The item of an entry, if it has one. Undefined if the catalogue does not know enough, and heads have to be read. */
+function listedItems(call: Call, entry: NameEntry, periods: Periods): readonly [] | readonly [Item] | undefined {
+  const { name, group, deleted, version, writtenAtMs, sizeBytes, soleOperation } = entry;
+  if (group) return periods.length === 0 ? [prefixItem(call, name)] : undefined;
+  const isVersioned = hasBegun(periods, writtenAtMs);
+  const id = soleOperation && isKept(periods, writtenAtMs) ? ownId({ version, random: soleOperation }) : undefined;
+  if (isVersioned && id === undefined) return undefined;
+  if (deleted) return [];
+  const attributes = { id: id ?? NULL, isLatest: true, writtenAtMs };
+  const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes, entry.labels) };
+  return [{ name, marker: id, kind: "Version", elements, object: { key: name, versionId: id, version } }];
+}
+
+function prefixItem(call: Call, name: string): Item {
+  return { name, kind: "CommonPrefixes", elements: { Prefix: encoder(call)(name) } };
 }
 
 async function* versionsOf(call: Call, key: string, periods: Periods, below?: number): AsyncGenerator<Item, undefined> {

@@ -16,7 +16,7 @@ import { type Page, ViewListing } from "./view-listing.ts";
 export const NAMES_MAX = 1_000;
 
 /** The page of entries after `after`, without the bucket's name. @throws S3Error NoSuchBucket, ServiceUnavailable */
-export async function pageOf(call: Call, after: string, limit: number, deleted = false): Promise<Page> {
+export async function pageOf(call: Call, after: string, limit: number, isOfVersions = false): Promise<Page> {
   const { request, client, buckets } = call;
   const bucket = `/${request.bucket}/`;
   await buckets.require(request.bucket);
@@ -27,7 +27,7 @@ export async function pageOf(call: Call, after: string, limit: number, deleted =
   const from = {
     after: `${bucket}${commonPrefixOf(call, after) ?? after}`,
     limit,
-    deleted,
+    ...(isOfVersions && { deleted: true, soleOperations: true }),
     ...(delimiter !== "" && { delimiter }),
   };
   const { entries, more, incomplete } = await client.names(`${bucket}${request.query.get("prefix") ?? ""}`, from);

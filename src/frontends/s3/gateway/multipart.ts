@@ -152,8 +152,13 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
       [MADE_BY]: "Copy",
       [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64"),
     });
-    const options = { sizeHintBytes, hasEtag: true, headers: written };
-    const { version: part } = await client.uploads.put(upload, number, hashed(body, md5, checksum), options);
+    const copied = {
+      source: found,
+      startByte: range?.start ?? 0,
+      sizeBytes: sizeHintBytes,
+      content: hashed(body, md5, checksum),
+    };
+    const { version: part } = await client.uploads.copy(upload, number, copied, written);
     const result = {
       LastModified: new Date(call.nowMs).toISOString(),
       ETag: `"${etagOf(part)}"`,
