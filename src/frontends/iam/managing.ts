@@ -41,10 +41,10 @@ function mayActOnItself(action: UserAction, context: CallerContext): boolean {
   return !isDenied(caller.policies, questionFor(action, context));
 }
 
-/** Everybody may call AssumeRole, except for users to whom a policy denies it. */
-export function mayAssumeRole(context: CallerContext): boolean {
+/** Everybody may begin a session, except for users to whom a policy denies it. */
+export function mayAssumeRole(context: CallerContext, action: UserAction = "AssumeRole"): boolean {
   const caller = context.signer?.caller;
-  return caller?.kind !== "user" || !isDenied(caller.policies, questionFor("AssumeRole", context));
+  return caller?.kind !== "user" || !isDenied(caller.policies, questionFor(action, context));
 }
 
 /** Conditions see only the keys about the caller and its connection, as for a listing of buckets. */

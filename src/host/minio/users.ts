@@ -4,7 +4,8 @@ import { parseJson } from "../../core/base/json.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { mergeUsers } from "../../frontends/iam/users/merge.ts";
 import { fromMinio, MINIO_RECORDS, type MinioRecords } from "../../frontends/iam/users/minio-records.ts";
-import { NO_USERS, type Users } from "../../frontends/iam/users/model.ts";
+import { type NamedPolicy, NO_USERS, type ProviderRules, type Users } from "../../frontends/iam/users/model.ts";
+import { isSamePolicy, policyNamed } from "../../frontends/iam/users/named-policies.ts";
 import { IAM, walkIfThere } from "./directory.ts";
 import type { OnObstacle } from "./findings.ts";
 import { shaped } from "./message-pack.ts";
@@ -18,6 +19,10 @@ const Identity = v.object({ credentials: v.looseObject({ accessKey: v.string() }
 const ServiceCredentials = v.object({ sessionToken: v.string(), parentUser: v.string() });
 const Claims = v.record(v.string(), v.unknown());
 const WrappedPolicy = v.object({ Policy: v.looseObject({}) });
+const LEFT_OUT_POLICY = JSON.stringify({
+  Version: "2012-10-17",
+  Statement: [{ Sid: "LeftOutOfTheMoveFromMinIO", Effect: "Deny", Action: "*", Resource: "*" }],
+});
 
 export interface UsersSource {
   readonly root: string;
@@ -26,6 +31,7 @@ export interface UsersSource {
   readonly runtime: Pick<Runtime, "clock" | "random">;
   /** False if something other than the stored policies decided what users may do. */
   readonly arePoliciesInForce: boolean;
+  readonly providers?: readonly ProviderRules[] | undefined;
   readRecord(path: string): Promise<Buffer>;
 }
 
@@ -48,8 +54,10 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     groupPolicies: new Map(),
   };
   let areRightsKnown = source.arePoliciesInForce;
+  const policyNames: string[] = [];
   for (const found of userRecordsIn(root)) {
     const name = found.path.slice(IAM.length + 1);
+    policyNames.push(...(/^policies\/(.+)\/policy\.json$/s.exec(name)?.slice(1) ?? []));
     try {
       if (found.kind === "unreadable") throw unsupported(found.why);
       addRecord(records, name, jsonIn(await source.readRecord(found.path)));
@@ -68,7 +76,18 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     onObstacle({ kind: "user", name, why });
   }
   const isKept = (name: string) => areRightsKnown && merged.users.users.has(name);
-  return mergeUsers(NO_USERS, withOthersDisabled(converted.users, isKept), context).users;
+  const kept = mergeUsers(NO_USERS, withOthersDisabled(converted.users, isKept), context).users;
+  if (!source.providers?.length) return kept;
+  // A token that names a left-out policy would escape its Deny, or get the built-in policy that it has replaced.
+  const standIns = policyNames
+    .filter((name) => !hasSamePolicy(kept, converted.users.policies.get(name)))
+    .map((name) => [name, { name, text: LEFT_OUT_POLICY, createdAtMs: nowMs, updatedAtMs: nowMs }] as const);
+  return mergeUsers(kept, { ...NO_USERS, policies: new Map(standIns) }, context).users;
+}
+
+function hasSamePolicy(all: Users, wanted: NamedPolicy | undefined): boolean {
+  const found = wanted && policyNamed(all, wanted.name);
+  return wanted !== undefined && found !== undefined && isSamePolicy(found.text, wanted.text);
 }
 
 function withOthersDisabled(all: Users, isKept: (name: string) => boolean): Users {

@@ -65,6 +65,14 @@ test("a person has the rights of the selected policies, without further calls to
   expect((await alice.call("GET session")).json.details).toEqual({ needsKey: true });
 });
 
+test("a provider that promises to name itself in its answers must do so", async () => {
+  const discovery = await served.s3.gateway.authority().callers.sso.providerNamed("fixed").discovery();
+  Object.assign(discovery, { authorization_response_iss_parameter_supported: true });
+  const { cookie, answer } = await served.visit("fixed");
+  expect((await finish(cookie, answer)).json.message).toContain("issuer (none)");
+  expect((await finish(cookie, `${answer}&iss=${provider.issuer}`)).code).toBe("OK");
+});
+
 test("another machine finishes a sign-in, which lasts twelve hours, and a code works once", async () => {
   const { cookie, answer } = await served.visit("sso");
   const other = new Visitor(await served.anotherMachine(), cookie);

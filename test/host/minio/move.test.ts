@@ -457,3 +457,17 @@ test("policies with claims are kept, and a stored OpenID provider is an obstacle
   expect(advice).not.toContain("hidden");
   expect(await survey("app")).toBe("");
 });
+
+test("with a provider, a policy that is left out denies everything, because tokens still name it", async () => {
+  const minio = new MinioWriter(newDir());
+  minio.policy("limits", statement("Deny", "GetObject", "*", { Condition: { StringEquals: { "ldap:user": "a" } } }));
+  minio.policy("kept", statement("Allow", "GetObject", "*"));
+  const policiesWith = async (providers) => {
+    const parts = { ...partsOf([], { providers }), root: minio.root, inventory: join(newDir(), "inventory") };
+    return (await new Move(parts).survey()).users.policies;
+  };
+  expect([...(await policiesWith([])).keys()]).toEqual(["kept"]);
+  const policies = await policiesWith([{ clientId: "app", policyClaim: "policy" }]);
+  expect(JSON.parse(policies.get("limits").text).Statement).toMatchObject([{ Effect: "Deny", Action: "*", Resource: "*" }]);
+  expect(policies.get("kept").text).toContain("Allow");
+});

@@ -46,6 +46,8 @@ export const SIGN_ON_PART_BUGS: readonly PartBug[] = [
     ],
     ["endless-session", "max-session has no effect", "atMs + sessionMsMax", "atMs + 100 * sessionMsMax"],
     ["key-from-salt-alone", "a DataNode can make sessions", "oidc.salt, this.source.secret(),", "oidc.salt,"],
+    ["removed-deny", "a session outlives a policy that limited it", "length < signIn.policies.length", "length === 0"],
+    ["mistyped-deny", "a mistyped policy in a grant limits nobody", "missing.length > 0", "missing.length < 0"],
     ["revoked-token", "a revoked subject trades its old token again", "<= revocation.atMs", "<= 0"],
   ),
   bugs("iam/users/sign-ins", "sessions", [
@@ -72,4 +74,10 @@ export const SIGN_ON_PART_BUGS: readonly PartBug[] = [
     "record.operation = WEB_IDENTITY;",
     'Object.assign(record, { operation: WEB_IDENTITY, value: asked.get("WebIdentityToken") });',
   ]),
+  bugs(
+    "console/sign-in/code-flow",
+    "",
+    ["any-state", "a sign-in can be finished in another browser", 'answer.get("state") ?? ""', "flow.state"],
+    ["any-nonce", "the token of another sign-in passes", "claims.nonce !== flow.nonce", "false"],
+  ).map((bug) => ({ ...bug, test: "test/frontends/console/single-sign-on.test.ts" })),
 ].flat();

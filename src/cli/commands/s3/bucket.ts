@@ -204,7 +204,7 @@ class BucketAccessCommand extends BucketCommand {
       member would get. Sessions and presigned URLs count as the key that made them. With --json, each line is one grant with all
       its actions. The command fails if it cannot make a complete list.
 
-      An OpenID Connect provider is listed once somebody has signed in through it, with each policy that its tokens can select.
+      An OpenID Connect provider is listed with each policy that its tokens can select, until \`qdfs user revoke --forget\`.
     `,
     examples: [["Who can reach this bucket?", "$0 bucket access photos"]],
   });

@@ -157,9 +157,12 @@ class UserRevokeCommand extends UserCommand {
   });
 
   readonly name = Option.String({ name: "NAME" });
+  readonly forget = Option.Boolean("--forget", false, {
+    description: "also take a provider that no gateway has any more out of reports and backups",
+  });
 
   override async run(output: Output): Promise<Exit> {
-    const name = await this.withUsers((users) => users.revokeSessions(this.name));
+    const name = await this.withUsers((users) => users.revokeSessions(this.name, { forget: this.forget }));
     output.row({ name, revoked: true }, `revoked any sessions of ${name}`);
     return Exit.DONE;
   }

@@ -8,6 +8,7 @@ import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts
 import * as changes from "../../iam/users/changes.ts";
 import { holdersOf, type Users } from "../../iam/users/model.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
+import { isSelectable } from "../../iam/users/sign-ins.ts";
 import type { FolderGrant } from "../models/grant-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { changedMeanwhile, fieldError, type Sent } from "../requests/fields.ts";
@@ -66,7 +67,9 @@ function attachGrant(holder: changes.Holder, { path, level }: FolderGrant): chan
 function removeIfUnused(name: string): changes.Change {
   return (before, context) => {
     const { users, groups } = holdersOf(before, name);
-    return users.length + groups.length === 0 ? changes.removePolicy(name)(before, context) : before;
+    return users.length + groups.length === 0 && !isSelectable(before, name)
+      ? changes.removePolicy(name)(before, context)
+      : before;
   };
 }
 

@@ -10,6 +10,7 @@ import { parseJson } from "../../../core/base/json.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import type { Arrival } from "../../iam/condition-values.ts";
 import type { ProviderConfig, TokenClaims } from "../../iam/oidc/config.ts";
 import type { Provider } from "../../iam/oidc/provider.ts";
 import { CONSOLE_SESSION_MS, type SignIn, type SingleSignOn } from "../../iam/oidc/single-sign-on.ts";
@@ -81,25 +82,25 @@ export class CodeFlow {
   }
 
   /** `answer` is the query of the provider's redirect. @throws QdfsError ACCESS_DENIED, OVERLOADED; S3Error */
-  async finish(answer: URLSearchParams, cookie: string, address: string): Promise<SignIn> {
+  async finish(answer: URLSearchParams, cookie: string, arrival: Arrival): Promise<SignIn> {
     const flow = parseJson(Buffer.from(cookie, "base64url").toString());
     if (!v.is(Flow, flow) || !isSameSecret(answer.get("state") ?? "", flow.state))
       throw refusal("This sign-in has expired, or it began in another tab or at another address of the console. Try again.");
     const provider = this.#provider(flow.provider);
-    const { issuer } = await provider.discovery();
+    const { issuer, authorization_response_iss_parameter_supported: namesItself } = await provider.discovery();
     // All providers share the callback, and one must not get the code of another (RFC 9207).
-    if (answer.has("iss") && answer.get("iss") !== issuer)
-      throw refusal(`The answer came from the issuer ${shown(answer.get("iss"))} instead of ${shown(issuer)}.`);
+    if ((namesItself === true || answer.has("iss")) && answer.get("iss") !== issuer)
+      throw refusal(`The answer came from the issuer ${shown(answer.get("iss") ?? undefined)} instead of ${shown(issuer)}.`);
     const code = answer.get("code");
     if (!code)
       throw refusal(`The provider has refused the sign-in: ${shown(answer.get("error_description") || answer.get("error"))}.`);
-    const takeBack = this.#limit.attempt(address, flow.state);
+    const takeBack = this.#limit.attempt(arrival.address, flow.state);
     const { id_token: idToken, access_token: accessToken } = await redeem(provider, code, flow);
     if (typeof idToken !== "string") throw refusal("The provider has sent no ID token. Allow the scope openid for its client.");
     const claims = await provider.verify(idToken, typeof accessToken === "string" ? accessToken : undefined);
     if (claims.nonce !== flow.nonce) throw refusal("The token's nonce is not that of this sign-in.");
     takeBack();
-    return await this.#sso.begin(provider, claims, { untilMs: signingTimeMs(this.#runtime.clock) + CONSOLE_SESSION_MS });
+    return await this.#sso.begin(provider, claims, { untilMs: signingTimeMs(this.#runtime.clock) + CONSOLE_SESSION_MS }, arrival);
   }
 
   /** The provider's own page for signing out. @throws as `start` */

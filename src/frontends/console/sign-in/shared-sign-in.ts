@@ -97,9 +97,10 @@ export class SharedSignIn {
       const started = await this.#codeFlow.start(form, request.headers.get("origin"));
       return withCookies({ url: started.url }, cookie(started.cookie, FLOW_MS, FLOW_COOKIE));
     }
-    const client = this.arrivalOf(request, address).address;
-    if (!form.has("state")) return withCookies({}, cookie(await this.#signInWithKey(form, client, record), SIGNED_IN_MS));
-    const signIn = await this.#codeFlow.finish(form, sessionOf(request, FLOW_COOKIE), client);
+    const arrival = this.arrivalOf(request, address);
+    if (!form.has("state"))
+      return withCookies({}, cookie(await this.#signInWithKey(form, arrival.address, record), SIGNED_IN_MS));
+    const signIn = await this.#codeFlow.finish(form, sessionOf(request, FLOW_COOKIE), arrival);
     recordSubject(record, signIn);
     if (record !== undefined) record.value = `policies=${signIn.policies}`;
     return withCookies({}, cookie(await this.#authority.callers.sso.cookieFor(signIn), SIGNED_IN_MS), cookie("", 0, FLOW_COOKIE));

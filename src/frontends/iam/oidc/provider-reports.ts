@@ -3,12 +3,13 @@ import { createHash } from "node:crypto";
 import { isExpected } from "../../../core/base/errors.ts";
 import type { ProviderReport } from "../../../core/wire/messages.ts";
 import { policyNamed } from "../users/named-policies.ts";
+import { configuredPolicies } from "../users/sign-ins.ts";
 import { summaryOf } from "./config.ts";
 import type { Provider } from "./provider.ts";
 import { NO_ACCOUNT, type SingleSignOn } from "./single-sign-on.ts";
 import { shown } from "./token.ts";
 
-/** This also fetches keys that are due, so that a sign-in rarely has to wait for them. */
+/** This also records the providers in the cluster, and fetches keys that are due, so that a sign-in rarely waits for either. */
 export function providerReports(sso: SingleSignOn): Promise<readonly ProviderReport[]> {
   return Promise.all(
     sso.providers.map(async (provider) => ({
@@ -17,17 +18,17 @@ export function providerReports(sso: SingleSignOn): Promise<readonly ProviderRep
         .update(JSON.stringify(summaryOf(provider.config)))
         .digest("hex")
         .slice(0, 8),
-      problem: (await provider.problem()) ?? (await problemInCluster(sso, provider)),
+      problem: (await Promise.all([provider.problem(), problemInCluster(sso, provider)])).find(Boolean) ?? "",
     })),
   );
 }
 
-async function problemInCluster({ source }: SingleSignOn, { config }: Provider): Promise<string> {
+async function problemInCluster(sso: SingleSignOn, { config }: Provider): Promise<string> {
   try {
-    const { users } = await source.users();
-    if (source.register() === undefined) return NO_ACCOUNT;
-    const named = new Set([...config.rolePolicies, ...config.grants.map(({ policy }) => policy)]);
-    const missing = [...named].filter((name) => policyNamed(users, name) === undefined);
+    const directory = await sso.source.users();
+    if (sso.source.register() === undefined) return NO_ACCOUNT;
+    const { users } = await sso.withRecordOf(config, directory);
+    const missing = configuredPolicies(config).filter((name) => policyNamed(users, name) === undefined);
     return missing.length === 0 ? "" : `The provider ${config.name} grants policies that do not exist: ${shown(missing)}.`;
   } catch (error) {
     if (!isExpected(error)) throw error;

@@ -45,6 +45,7 @@ const Document = v.object({
   end_session_endpoint: Endpoint,
   scopes_supported: Words,
   token_endpoint_auth_methods_supported: Words,
+  authorization_response_iss_parameter_supported: v.optional(v.unknown()),
 });
 
 /** A provider with a file of keys has only the issuer. */
@@ -181,7 +182,7 @@ export class Provider {
     const parsed = v.safeParse(Document, await this.call("discovery URL", configUrl));
     if (!parsed.success) throw this.#unusable(`its discovery document has no valid ${v.getDotPath(parsed.issues[0])}`);
     const { output } = parsed;
-    const isExposed = [configUrl, output.jwks_uri].some((url) => url.startsWith("http:") && !isLoopback(new URL(url).hostname));
+    const isExposed = [configUrl, output.jwks_uri, output.token_endpoint, output.userinfo_endpoint].some(isPlainHttp);
     if (isExposed && this.#loaded === undefined) this.#runtime.log.warn(PLAIN_HTTP, { provider: this.config.name });
     return { discovery: { ...output, issuer: issuer ?? output.issuer }, keySet: await this.call("jwks_uri", output.jwks_uri) };
   }
@@ -189,6 +190,10 @@ export class Provider {
   #unusable(why: string): S3Error {
     return new S3Error("IDPCommunicationError", `The provider ${this.config.name} cannot be used: ${why.replace(/[.?]$/, "")}.`);
   }
+}
+
+function isPlainHttp(url: string | undefined): boolean {
+  return url?.startsWith("http:") === true && !isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
 }
 
 async function jsonIn(pieces: AsyncIterable<Uint8Array>): Promise<unknown> {

@@ -11,17 +11,18 @@ import { parseJson } from "../../../core/base/json.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
-import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import { claimsUsedBy, recordClaims } from "../policy/claims.ts";
+import type { Arrival } from "../condition-values.ts";
+import { mayAssumeRole } from "../managing.ts";
+import { type ClaimSource, claimsUsedBy, isHiddenOnMinio, recordClaims } from "../policy/claims.ts";
 import { needsExistingTags } from "../policy/parse.ts";
 import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import { credentialsIn, expiredSession, type Identity, type Session, type TemporaryCredentials } from "../sessions.ts";
 import type { KnownUser, UserDirectory } from "../user-directory.ts";
 import { policyNamed } from "../users/named-policies.ts";
 import type { UserRegister } from "../users/register.ts";
-import { lastRevocation, recordProvider, subjectName } from "../users/sign-ins.ts";
+import { configuredPolicies, lastRevocation, recordProvider, subjectName } from "../users/sign-ins.ts";
 import { type ProviderConfig, selectedPolicies, summaryOf } from "./config.ts";
 import { Provider } from "./provider.ts";
 import { describeClaims, invalidToken, shown, type VerifiedClaims } from "./token.ts";
@@ -48,6 +49,7 @@ const Token = v.object({
   untilMs: v.number(),
   policies: v.array(v.string()),
   claims: v.array(v.tuple([v.string(), v.pipe(v.array(v.string()), v.readonly())])),
+  hiddenOnMinio: v.optional(v.array(v.string())),
   sessionName: v.optional(v.string()),
   policy: v.optional(v.string()),
 });
@@ -96,19 +98,27 @@ export class SingleSignOn {
 
   /**
    * Begins a session for claims that `provider.verify` has returned. It lasts at most as long as the provider allows.
-   * @throws S3Error AccessDenied: they select no policy; InvalidIdentityToken: revoked; ServiceUnavailable; and as a put
+   * @throws S3Error AccessDenied: their policies do not allow it; InvalidIdentityToken: revoked; ServiceUnavailable; and as a put
    */
   async begin(
     { config }: Provider,
     claims: VerifiedClaims,
     wanted: Pick<SignIn, "untilMs" | "sessionName" | "policy">,
+    arrival: Arrival,
   ): Promise<SignIn> {
     const name = subjectName(config.name, claims.sub);
     const before = await this.source.users();
     const selected = selectedPolicies(config, claims);
     const policies = selected.filter((policy) => policyNamed(before.users, policy) !== undefined);
     if (policies.length === 0) throw noPolicy(config, selected, claims);
-    const directory = await this.#withRecordOf(config, before, name);
+    // A claim may name groups that mean nothing here, but a configured policy may be meant to deny something.
+    const missing = configuredPolicies(config).filter((policy) => selected.includes(policy) && !policies.includes(policy));
+    if (missing.length > 0)
+      throw new S3Error(
+        "AccessDenied",
+        `The provider ${config.name} gives this token policies that do not exist: ${shown(missing)}.`,
+      );
+    const directory = await this.withRecordOf(config, before);
     // Otherwise somebody who was removed at the provider and then revoked could trade their last token for a new session.
     const revocation = lastRevocation(directory.users, config.name, name);
     if (revocation !== undefined && Number(claims.iat ?? 0) * 1_000 <= revocation.atMs)
@@ -117,7 +127,7 @@ export class SingleSignOn {
     const used = claimsUsedBy(wanted.policy === undefined ? granting : [...granting, parseUserPolicy(wanted.policy)]);
     const displayName = [claims.preferred_username, claims.email, claims.name].find((one) => typeof one === "string");
     const atMs = Math.floor(signingTimeMs(this.#runtime.clock));
-    return {
+    const signIn: SignIn = {
       ...wanted,
       provider: config.name,
       name,
@@ -128,7 +138,11 @@ export class SingleSignOn {
       untilMs: endOf(config, { atMs, untilMs: wanted.untilMs }),
       policies,
       claims: [...recordClaims(claims, used)],
+      hiddenOnMinio: config.isFromMinio ? used.filter((claim) => isHiddenOnMinio(claims, claim)) : undefined,
     };
+    const caller = directory.ofProvider(config, { ...signIn, claims: claimsOf(signIn) });
+    if (mayAssumeRole({ ...arrival, signer: { caller, secret: "" }, nowMs: atMs }, "AssumeRoleWithWebIdentity")) return signIn;
+    throw new S3Error("AccessDenied", `One of the policies ${shown(policies)} denies sts:AssumeRoleWithWebIdentity to ${name}.`);
   }
 
   /** Credentials for S3. They end at `untilMs`, but at most `max-session` after the sign-in. @throws S3Error */
@@ -180,10 +194,10 @@ export class SingleSignOn {
     if (signIn.epoch < (lastRevocation(directory.users, signIn.provider, signIn.name)?.epoch ?? 0))
       throw new S3Error("InvalidToken", "The session has been revoked.");
     const config = this.#configOf(signIn);
-    const claims = new Map(signIn.claims);
+    const claims = claimsOf(signIn);
     const caller = directory.ofProvider(config, { ...signIn, claims });
-    if (caller.policies.granting.length === 0)
-      throw new S3Error("InvalidToken", "All policies of the session have been removed.");
+    if (caller.policies.granting.length < signIn.policies.length)
+      throw new S3Error("InvalidToken", "A policy of the session has been removed. Sign in again.");
     const parsed = signIn.policy === undefined ? undefined : parseUserPolicy(signIn.policy);
     const policy = parsed && { ...parsed, statements: withClaims(parsed.statements, claims) };
     const needsTags = policy !== undefined && needsExistingTags(policy);
@@ -205,16 +219,18 @@ export class SingleSignOn {
     return { ...credentialsIn(digits), cookieSignature: digits.slice(16, 64) };
   }
 
-  /** The first sign-in stores the salt, so a configured provider that nobody uses changes nothing in the cluster. */
-  async #withRecordOf(config: ProviderConfig, directory: UserDirectory, subject: string): Promise<UserDirectory> {
+  /** Stores the salt and a summary of the provider, if either is missing. @throws S3Error ServiceUnavailable, and as a put */
+  async withRecordOf(config: ProviderConfig, directory: UserDirectory): Promise<UserDirectory> {
     const [{ name }, summary] = [config, summaryOf(config)];
     const stored = directory.users.oidc?.providers.find((one) => one.name === name);
-    if (stored !== undefined && (this.#recorded.has(name) || JSON.stringify(stored) === JSON.stringify(summary)))
+    if (stored !== undefined && (this.#recorded.has(name) || JSON.stringify(stored) === JSON.stringify(summary))) {
+      this.#recorded.add(name);
       return directory;
+    }
     const register = this.source.register();
     if (register === undefined) throw new S3Error("ServiceUnavailable", NO_ACCOUNT);
     if (!this.#recording.has(name)) {
-      const storing = register.change(recordProvider(summary), { by: userAuthor(subject), isS3Key: () => false });
+      const storing = register.change(recordProvider(summary), { isS3Key: () => false });
       this.#recording.set(
         name,
         storing.finally(() => this.#recording.delete(name)),
@@ -229,6 +245,11 @@ export class SingleSignOn {
 /** In whole seconds, as STS reports it. */
 function endOf({ sessionMsMax }: ProviderConfig, { atMs, untilMs }: Pick<SignIn, "atMs" | "untilMs">): number {
   return Math.floor(Math.min(untilMs, atMs + sessionMsMax) / 1_000) * 1_000;
+}
+
+function claimsOf({ claims, hiddenOnMinio }: SignIn): ClaimSource {
+  const values = new Map(claims);
+  return { get: (name) => values.get(name), hiddenOnMinio };
 }
 
 function tokenOf(signIn: SignIn): string {

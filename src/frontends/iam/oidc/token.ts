@@ -9,6 +9,8 @@ export const TOKEN_LENGTH_MAX: number = 32 * 1024;
 const ALGORITHMS = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 /** How far the clock of a provider may be ahead. */
 const AHEAD_MS_MAX = 60_000;
+/** Marks a token that reports a sign-out. It has the same issuer, audience and key as an ID token. */
+const LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout";
 const SHOWN_LENGTH_MAX = 200;
 
 export type VerifiedClaims = TokenClaims & { readonly iss: string; readonly sub: string; readonly exp: number };
@@ -63,6 +65,7 @@ export function checkClaims(claims: TokenClaims, issuer: string, clientId: strin
   if (!isForClient(claims, clientId)) throw invalidToken(`The token's audience must include ${shown(clientId)}.`, claims);
   if (typeof sub !== "string" || sub === "" || !sub.isWellFormed()) throw invalidToken("The token has no subject (sub).", claims);
   if (typeof exp !== "number") throw invalidToken("The token has no expiry (exp).", claims);
+  if (Object.hasOwn(claims.events ?? {}, LOGOUT_EVENT)) throw invalidToken("The token is a logout token.", claims);
   const now = `The cluster's time is ${new Date(nowMs).toISOString()}.`;
   if (nowMs >= exp * 1_000)
     throw new S3Error(

@@ -1,6 +1,7 @@
 /** The action `AssumeRoleWithWebIdentity` of STS, which trades the token of a provider for temporary credentials. */
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import type { XmlElements } from "../../s3-protocol/xml.ts";
+import type { Arrival } from "../condition-values.ts";
 import { sessionElements, sessionTermsOf } from "../sessions.ts";
 import { discoveryUrlOf, hasRoleArn, roleArnOf, type TokenClaims } from "./config.ts";
 import type { Provider } from "./provider.ts";
@@ -16,6 +17,7 @@ export async function assumeRoleWithWebIdentity(
   sso: SingleSignOn,
   parameters: ReadonlyMap<string, string>,
   nowMs: number,
+  arrival: Arrival,
 ): Promise<{ readonly signIn: SignIn; readonly accessKey: string; readonly result: XmlElements }> {
   const { WebIdentityToken = "", WebIdentityAccessToken = "", ...others } = Object.fromEntries(parameters);
   if (sso.providers.length === 0)
@@ -27,7 +29,7 @@ export async function assumeRoleWithWebIdentity(
   const provider = await providerFor(sso.providers, others.RoleArn ?? "", await decodeToken(token));
   const claims = await provider.verify(token, WebIdentityAccessToken.trim() || token);
   const untilMs = durationSec === undefined ? claims.exp * 1_000 : nowMs + durationSec * 1_000;
-  const signIn = await sso.begin(provider, claims, { untilMs, sessionName, policy });
+  const signIn = await sso.begin(provider, claims, { untilMs, sessionName, policy }, arrival);
   const credentials = await sso.credentialsFor(signIn);
   const result = {
     ...sessionElements(credentials, signIn.name, sessionName ?? signIn.id),

@@ -47,8 +47,11 @@ export function remainingCondition(written: WrittenCondition, isDeny: boolean, d
   if (claimed === "any") return undefined;
   if (claimed === undefined) return isDeny ? undefined : NEVER;
   const readings = [condition.holds, ...minioReading({ ...written, values }, dialect)];
-  const holdsFor = (userName: string | undefined): boolean =>
-    isDeny ? readings.some((holds) => holds(claimed, userName)) : readings.every((holds) => holds(claimed, userName));
+  const seen = dialect.claims?.hiddenOnMinio?.includes(name) ? [claimed, []] : [claimed];
+  const holdsFor = (userName: string | undefined): boolean => {
+    const results = readings.flatMap((holds) => seen.map((one) => holds(one, userName)));
+    return isDeny ? results.includes(true) : !results.includes(false);
+  };
   if (values.some((text) => /\$\{aws:/i.test(text))) return { ...NEVER, holds: (_, userName) => holdsFor(userName) };
   return holdsFor(undefined) ? undefined : NEVER;
 }

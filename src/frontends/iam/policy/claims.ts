@@ -13,6 +13,18 @@ export type Claims = ReadonlyMap<string, readonly string[]>;
 /** "any" is for questions about everybody who might sign in. Such statements must not decide real requests. */
 export interface ClaimSource {
   get(name: string): readonly string[] | "any" | undefined;
+  /** The claims that MinIO takes for absent. They must give no right that their absence would not give. */
+  readonly hiddenOnMinio?: readonly string[] | undefined;
+}
+
+/** The claims that a policy from MinIO can name, apart from `groups`. */
+const TEXTS_ON_MINIO = `address aud birthdate client_id email family_name gender given_name iss jti middle_name name nickname
+  phone_number picture preferred_username profile scope sub upn website`.split(/\s+/);
+
+/** MinIO ignores such a claim unless it is a string. */
+export function isHiddenOnMinio(payload: Readonly<Record<string, unknown>>, name: string): boolean {
+  const isOther = ([spelled, value]: [string, unknown]): boolean => spelled.toLowerCase() === name && typeof value !== "string";
+  return TEXTS_ON_MINIO.includes(name) && Object.entries(payload).some(isOther);
 }
 
 /** For callers that have signed in with a key. */
@@ -32,7 +44,7 @@ export function claimVariablesIn(text: string): readonly string[] {
 /** Undefined: the variable is missing. An empty value, or one with a slash, could name the folder of somebody else. */
 export function variableValue(claims: ClaimSource, name: string): string | undefined {
   const values = claims.get(name);
-  if (values === "any" || values?.length !== 1) return undefined;
+  if (values === "any" || values?.length !== 1 || claims.hiddenOnMinio?.includes(name)) return undefined;
   return values.find((value) => value !== "" && !value.includes("/") && value.isWellFormed());
 }
 

@@ -38,6 +38,7 @@ const DENIED_BY: readonly (readonly [UserAction, readonly string[]])[] = [
   ["ManageOwnServiceAccounts", ["admin:createserviceaccount", "admin:updateserviceaccount", "admin:removeserviceaccount"]],
   ["ChangeOwnSecret", ["admin:createuser"]],
   ["AssumeRole", ["sts:assumerole"]],
+  ["AssumeRoleWithWebIdentity", ["sts:assumerolewithwebidentity"]],
 ];
 
 /** The statements are those for a caller without claims. @throws BucketError MalformedPolicy */

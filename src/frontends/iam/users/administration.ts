@@ -18,7 +18,7 @@ import { isEmpty, NO_USERS, type Users } from "./model.ts";
 import { narrowedUsers } from "./narrowed-rights.ts";
 import { usersPolicyWarnings } from "./policy-warnings.ts";
 import { notAdopted, UserRegister, type UsersRuntime, type UsersSnapshot } from "./register.ts";
-import { revokedName, revokeSessions } from "./sign-ins.ts";
+import { revokedName, revokeSessions, signInsUnderNewKeys } from "./sign-ins.ts";
 
 /** The users that are in force. @throws QdfsError ACCESS_DENIED: the client is not an admin; UsersError NotAdopted */
 export async function readUsers(client: Client, runtime: UsersRuntime): Promise<Users> {
@@ -59,9 +59,9 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     await this.change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { isEnabled })));
   }
 
-  async revokeSessions(typed: string): Promise<string> {
+  async revokeSessions(typed: string, { forget }: { readonly forget?: boolean | undefined } = {}): Promise<string> {
     const name = revokedName(typed);
-    await this.change(revokeSessions(name));
+    await this.change(revokeSessions(name, forget));
     return name;
   }
 
@@ -211,7 +211,8 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   }
 
   async #replace(version: UsersSnapshot["version"], source: Users): Promise<Api.UserImportResult> {
-    const { users, ...result } = mergeUsers(NO_USERS, source, await this.#context());
+    const context = await this.#context();
+    const { users, ...result } = mergeUsers({ ...NO_USERS, ...signInsUnderNewKeys(source, context) }, source, context);
     await (await this.#register()).replace(version, users, this.#by);
     return result;
   }

@@ -66,6 +66,7 @@ const Oidc = v.looseObject({
   epoch: Count,
   revocations: v.array(v.looseObject({ name: v.string(), epoch: Count, atMs: Time })),
   providers: v.array(v.looseObject(ENTRIES.provider)),
+  recordings: v.optional(Count),
 });
 const Listed = v.looseObject({
   serial: Count,

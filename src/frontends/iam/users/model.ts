@@ -82,7 +82,7 @@ export interface ProviderRules {
   readonly isFromMinio: boolean;
 }
 
-/** A provider as it was configured at a sign-in. It informs commands that lack the configuration, and grants nothing. */
+/** A provider as a gateway last recorded it. It informs commands that lack the configuration, and grants nothing. */
 export interface ProviderSummary extends ProviderRules {
   /** The configured issuer, or else the base of the discovery URL. */
   readonly issuer: string;
@@ -106,6 +106,8 @@ export interface OidcState {
   /** Oldest first. */
   readonly revocations: readonly Revocation[];
   readonly providers: readonly ProviderSummary[];
+  /** The number of changes that only recorded a provider. If it equals `serial`, the cluster has never had users. */
+  readonly recordings?: number | undefined;
 }
 
 export interface Users {
@@ -119,7 +121,7 @@ export interface Users {
   readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
   /** At most one for each access key, oldest first. */
   readonly keyLocks?: readonly KeyLock[] | undefined;
-  /** Undefined until somebody signs in through a provider. */
+  /** Undefined until a gateway has a provider. */
   readonly oidc?: OidcState | undefined;
 }
 

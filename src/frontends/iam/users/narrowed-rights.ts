@@ -13,6 +13,7 @@ import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import { ROOT_USER } from "./changes.ts";
 import { membershipsOf, type ProviderRules, type Users } from "./model.ts";
 import { policyNamed } from "./named-policies.ts";
+import { configuredPolicies } from "./sign-ins.ts";
 
 const quoted = (value: unknown): string => JSON.stringify(value);
 const distinct = <Item>(items: readonly Item[]): Item[] => [...new Set(items)];
@@ -46,8 +47,8 @@ export function narrowedUsers(all: Users): readonly NarrowedRights[] {
 /** Compares each policy that a token can select. Which of them a token combines is not known. */
 export function narrowedForProviders(all: Users, providers: readonly ProviderRules[]): readonly NarrowedRights[] {
   const compare = cachedComparison(all, ANY_CLAIMS);
-  const selectable = providers.flatMap(({ policyClaim, rolePolicies, grants }) =>
-    policyClaim === undefined ? [...rolePolicies, ...grants.map(({ policy }) => policy)] : [...all.policies.keys()],
+  const selectable = providers.flatMap((one) =>
+    one.policyClaim === undefined ? configuredPolicies(one) : [...all.policies.keys()],
   );
   return distinct(selectable).flatMap((policy) => {
     const [subject, comparison] = [`a provider's session with the policy ${quoted(policy)}`, compare([policy])];

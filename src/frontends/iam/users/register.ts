@@ -12,6 +12,7 @@ import type { AccessKey } from "../keys/open-keys.ts";
 import type { Change, ChangeContext } from "./changes.ts";
 import { type DecodedUsers, decodeUsers, encodeUsers } from "./encoding.ts";
 import { isEmpty, NO_USERS, type Users } from "./model.ts";
+import { signInsUnderNewKeys } from "./sign-ins.ts";
 import { UsersError } from "./users-error.ts";
 
 export type UsersRuntime = Pick<Runtime, "clock" | "timers" | "random">;
@@ -80,8 +81,8 @@ export class UserRegister {
       (old) => {
         if (old !== undefined && old.origin !== "current" && !isEmpty(old.users)) throw notAdopted();
         before = old?.users ?? NO_USERS;
-        // What was stored for single sign-on under other keys cannot be trusted, and its sessions must stay ended.
-        if (old?.origin !== "current" && before.oidc !== undefined) before = { ...before, oidc: undefined };
+        if (old?.origin !== "current" && before.oidc !== undefined)
+          before = { ...before, ...signInsUnderNewKeys(before, { random, nowMs: this.#client.timeMs() }) };
         const changed = apply(before);
         after = changed === before ? before : { ...changed, serial: before.serial + 1 };
         return after === old?.users ? old : asCurrent(after);

@@ -64,7 +64,7 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   const all = others.length === 0 ? NO_USERS : await known.users();
   const unknown = others.find((name) => !all.users.has(name) && !isSubjectOf(all, name));
   if (unknown?.includes("=")) {
-    const form = "PROVIDER=SUBJECT needs a provider through which somebody has signed in, and a percent-encoded subject";
+    const form = "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}. ${form}.`);
   }
   if (unknown !== undefined)

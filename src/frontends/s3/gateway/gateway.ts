@@ -363,10 +363,10 @@ export class Gateway {
   }
 
   /** The token is the only proof that this action needs, so a signature is ignored. */
-  async #signIn(asked: ReadonlyMap<string, string>, record: RequestRecord | undefined): Promise<XmlElements> {
+  async #signIn(asked: ReadonlyMap<string, string>, arrival: Arrival, record: RequestRecord | undefined): Promise<XmlElements> {
     if (record !== undefined) record.operation = WEB_IDENTITY;
     const nowMs = signingTimeMs(this.#parts.runtime.clock);
-    const { signIn, accessKey, result } = await assumeRoleWithWebIdentity(this.callers.sso, asked, nowMs);
+    const { signIn, accessKey, result } = await assumeRoleWithWebIdentity(this.callers.sso, asked, nowMs, arrival);
     const { name, displayName, policies } = signIn;
     const value = `policies=${policies}${displayName === undefined ? "" : ` name=${JSON.stringify(displayName)}`}`;
     if (record !== undefined) Object.assign(record, { who: userAuthor(name), displayName, accessKey, value });
@@ -390,14 +390,15 @@ export class Gateway {
     try {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
       const asked = new Map([...request.query, ...new URLSearchParams(body)]);
-      if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, record));
+      const arrival = this.arrivalOf(request, peer);
+      if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, arrival, record));
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
         verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, requiredRegion, body),
       );
       recordSigner(record, signer);
       if (signer === undefined) throw notSigned();
       if (record !== undefined) record.operation = asked.get("Action") ?? "";
-      if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...this.arrivalOf(request, peer), signer, nowMs }))
+      if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...arrival, signer, nowMs }))
         throw new S3Error("AccessDenied", `A policy of ${signer.caller.name} denies sts:AssumeRole.`);
       const { action, result } = stsResult(signer, asked, nowMs, runtime.random);
       return answer(action, result);

@@ -148,7 +148,8 @@ async function planBuckets(stores: Stores, source: Source, placement: Placement)
 /** Whether the store has no files, has never had users, and has no keys but those that an interrupted restore may have added. */
 async function isUnused({ client, runtime, saved, present }: Stores): Promise<boolean> {
   if (!present.keys.every((key) => saved.keys.some(({ accessKey }) => accessKey === key.accessKey))) return false;
-  return (await readSnapshot(client, runtime)).version === undefined && !(await hasFiles(client, runtime, ROOT));
+  const { version, users } = await readSnapshot(client, runtime);
+  return (version === undefined || users.serial === users.oidc?.recordings) && !(await hasFiles(client, runtime, ROOT));
 }
 
 /** Deleted files count, and the directories of buckets do not. */

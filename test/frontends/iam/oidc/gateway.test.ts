@@ -24,7 +24,10 @@ test.if(LONG)(
     const [file, real] = [join(newDir(), "access.log"), realRuntime("quiet")];
     const warnings = [];
     const runtime = { ...real, log: { debug() {}, info() {}, warn: (...line) => warnings.push(line) } };
-    const providers = [remote.config({ rolePolicies: ["typo"] }), slow.config({ name: "slow" })];
+    const providers = [
+      remote.config({ grants: [{ claim: "sub", value: "bob", policy: "typo" }] }),
+      slow.config({ name: "slow" }),
+    ];
     await using s3 = await ServedS3.start({ providers, runtime, corsOrigins: ["*"], accessLog: { file, sizeBytesMax: 1e6 } });
     expect(JSON.stringify(warnings)).not.toContain("provider failed");
     const { endpoint } = s3.gateway;

@@ -56,6 +56,8 @@ test.each([
   [{ iat: START_SEC + 100 }, /not valid yet/],
   [{ sub: "" }, /no subject/],
   [{ sub: 7 }, /no subject/],
+  [{ events: { "http://schemas.openid.net/event/backchannel-logout": {} } }, /logout/],
+  [{ events: ["summit"] }, /^valid/],
 ])("a token with %j is answered with %p", async (claims, answer) => {
   using remote = new TestProvider();
   expect(await scene(remote).check(remote.token(claims))).toMatch(answer);
@@ -172,4 +174,19 @@ test("user info adds claims, replaces none, and must be about the same subject",
   expect(await provider.verify(await remote.token())).toMatchObject({ groups: ["staff"], policy: "readwrite" });
   expect(await check(remote.token(), await remote.token({ sub: "bob" }))).toContain("another subject");
   expect(await check(remote.token(), "hidden\ntoken")).toMatch(/^InvalidIdentityToken(?!.*hidden)/s);
+});
+
+test.each([
+  ["http://auth.invalid/token", 1],
+  ["https://auth.invalid/token", 0],
+  ["http://[::1]/token", 0],
+])("plain HTTP: the endpoint %s, which is not called, causes %d warnings", async (token_endpoint, count) => {
+  using remote = new TestProvider();
+  const document = { issuer: remote.issuer, jwks_uri: `${remote.url}/keys`, token_endpoint };
+  remote.intercept = (path) => (path === DISCOVERY_PATH ? Response.json(document) : undefined);
+  const { check, pass, warnings } = scene(remote);
+  await check();
+  pass(3_601);
+  expect(await check()).toBe("valid");
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining("plain HTTP")));
 });

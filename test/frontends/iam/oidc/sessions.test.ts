@@ -1,8 +1,10 @@
 /** The sessions of providers, in a secure cluster. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
+import { setGrant } from "../../../../src/frontends/console/access/grant-changes.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../../../../src/frontends/iam/managing.ts";
 import { roleArnOf } from "../../../../src/frontends/iam/oidc/config.ts";
+import { providerReports } from "../../../../src/frontends/iam/oidc/provider-reports.ts";
 import { SingleSignOn } from "../../../../src/frontends/iam/oidc/single-sign-on.ts";
 import { addUser, putPolicy, removePolicy } from "../../../../src/frontends/iam/users/changes.ts";
 import { isFromMinio } from "../../../../src/frontends/iam/users/model.ts";
@@ -16,12 +18,16 @@ setDefaultTimeout(120_000);
 const [remote, pods, down] = [new TestProvider(), new TestProvider(), new TestProvider()];
 down.intercept = () => new Response(null, { status: 503 });
 pods.issuer = "cluster-of-pods";
-const grants = [{ claim: "kubernetes.io.namespace", value: "db", policy: "readonly" }];
+const grants = [
+  { claim: "kubernetes.io.namespace", value: "db", policy: "readonly" },
+  { claim: "sub", value: "guest", policy: "limits" },
+];
 const providers = [
   remote.config(),
   remote.config({ name: "role", clientId: "abc", policyClaim: undefined, rolePolicies: ["readonly"], isFromMinio: true }),
   pods.config({ name: "k8s", policyClaim: undefined, grants, sessionMsMax: 3_600_000 }),
   down.config({ name: "down" }),
+  remote.config({ name: "moved", clientId: "moved", isFromMinio: true }),
 ];
 const IN_DB = { "kubernetes.io": { namespace: "db" } };
 const DAY_MS = 86_400_000;
@@ -120,6 +126,45 @@ test("a session follows the changes of its policies, and carries only the claims
   expect(await put(session)).toBe("InvalidToken");
 });
 
+test("a missing policy, which may have had a Deny, ends its sessions, and begins none if it is a configured one", async () => {
+  expect(await outcome({ ...IN_DB, sub: "guest" }, {}, pods)).toMatch(/^AccessDenied.*do not exist: \["limits"\]/);
+  await world.changeUsers(putPolicy("limits", allowing("s3:PutObject", ["*"], { Effect: "Deny" })));
+  expect(await outcome({ ...IN_DB, sub: "guest" }, {}, pods)).toBe("k8s=guest");
+  const session = await assume({ policy: "readwrite,limits" });
+  expect(await put(session)).toBe("AccessDenied");
+  await world.changeUsers(removePolicy("limits"));
+  expect(await put(session)).toBe("InvalidToken");
+});
+
+test("taking a folder from a user in the web console keeps a policy that tokens can select", async () => {
+  await assume();
+  await world.changeUsers(addUser("anna", "long-enough"));
+  for (const level of ["write", undefined]) await world.changeUsers(setGrant({ user: "anna" }, { path: "/files/", level }));
+  expect(await put(await assume({ policy: "write-files" }))).toBe("ok");
+});
+
+test("a policy can deny the sign-in", async () => {
+  const Condition = { StringEquals: { "jwt:team": "guests" }, IpAddress: { "aws:SourceIp": "127.0.0.0/8" } };
+  const Statement = { Effect: "Deny", Action: "sts:AssumeRoleWithWebIdentity", Condition };
+  await world.changeUsers(putPolicy("door", JSON.stringify({ Statement })));
+  expect(await outcome({ policy: "readwrite,door", team: "guests" })).toMatch(/^AccessDenied.*sts:AssumeRoleWithWebIdentity/);
+  expect(await outcome({ policy: "readwrite,door", team: "staff" })).toBe("sso=alice-id");
+});
+
+test("a list that MinIO does not see grants nothing through a provider from its variables, but still denies", async () => {
+  const results = async (claim, value, Effect = "Allow") => {
+    const Condition = { StringEquals: { [`jwt:${claim}`]: "a" } };
+    await world.changeUsers(putPolicy("listed", allowing("s3:*", ["*"], { Effect, Condition })));
+    const policy = Effect === "Deny" ? "listed,readwrite" : "listed";
+    return await Promise.all(["qdfs", "moved"].map(async (aud) => put(await assume({ aud, policy, [claim]: value }))));
+  };
+  expect(await results("scope", ["a"])).toEqual(["ok", "AccessDenied"]);
+  expect(await results("scope", ["a"], "Deny")).toEqual(["AccessDenied", "AccessDenied"]);
+  expect(await results("scope", ["b"], "Deny")).toEqual(["ok", "ok"]);
+  expect(await results("scope", "a")).toEqual(["ok", "ok"]);
+  for (const claim of ["groups", "roles"]) expect(await results(claim, ["a"])).toEqual(["ok", "ok"]);
+});
+
 test("a session makes no keys and no further sessions", async () => {
   const session = await assume({ policy: "consoleAdmin" });
   await expect(world.sts(session, { Action: "AssumeRole" })).rejects.toThrow("cannot begin another session");
@@ -189,4 +234,16 @@ test("revoking ends the sessions and earlier tokens of a subject or a provider, 
   expect(await results()).toEqual(["InvalidToken", "ok", "AccessDenied", "ok"]);
   await world.changeUsers(revokeSessions("sso"));
   expect(await results()).toEqual(["InvalidToken", "InvalidToken", "AccessDenied", "InvalidToken"]);
+});
+
+test("a gateway records its providers before any sign-in, and a removed one can be forgotten", async () => {
+  const recorded = async () => (await world.callers.users()).users.oidc.providers.map(({ name }) => name);
+  await providerReports(world.callers.sso);
+  expect((await recorded()).sort()).toEqual(providers.map(({ name }) => name).sort());
+  const { serial } = (await world.callers.users()).users;
+  await providerReports(world.callers.sso);
+  expect((await world.callers.users()).users.serial).toBe(serial);
+  await expect(world.changeUsers(revokeSessions("down=a", true))).rejects.toThrow("whole provider");
+  await world.changeUsers(revokeSessions("down", true));
+  expect(await recorded()).not.toContain("down");
 });

@@ -118,3 +118,11 @@ test.if(LONG)("a restore ends all sessions, and keeps what one person has shared
   const authors = async ({ client }: Store) => (await allPolicies(client, runtime)).map(([, { userId }]) => userId);
   expect(await authors(fresh)).toEqual(await authors(old));
 });
+
+test.if(LONG)("a store with a provider does not get the saved users by default once it has had entries of its own", async () => {
+  await using used = await startStore();
+  await used.users.change(recordProvider(SSO));
+  await used.users.putPolicy("gone", JSON.stringify(policyOf(POLICIES.homes)));
+  await used.users.removePolicy("gone");
+  expect((await used.restore(await store.save())).warnings).toContain("--users restores them");
+});

@@ -32,10 +32,12 @@ const POLICIES: Record<string, readonly Statement[]> = {
     statement("Allow", "GetObject", `plain/\${jwt:sub}/*`, { Condition: { StringLike: { "jwt:email": ["*@example.com"] } } }),
   ],
   audience: [statement("Allow", "GetObject", "*", { Condition: { StringEquals: { "jwt:aud": ["qdfs"] } } })],
+  door: [{ Effect: "Deny", Action: ["sts:AssumeRoleWithWebIdentity"] }],
+  onlyReading: [{ Effect: "Deny", NotAction: ["s3:GetObject"], Resource: ["arn:aws:s3:::*"] }],
   userName: [statement("Allow", "GetObject", `plain/\${aws:username}/*`)],
 };
 
-/** docs/reference/policies.md lists these differences. In the cases here, only `list` lets qdfs allow more than MinIO. */
+/** docs/reference/policies.md lists these differences. None of them lets qdfs allow more than MinIO. */
 const EXCEPTIONS = {
   wildcard: "MinIO reads * in a claim as a wildcard",
   slash: "MinIO lets a claim with a slash name a folder",
@@ -45,7 +47,6 @@ const EXCEPTIONS = {
   issuer: "MinIO does not check the issuer",
   latest: "MinIO gives all sessions of a subject the policies of its latest token",
   combined: "a copy needs the right to read tags, which the move cannot announce for a combination of policies",
-  list: "MinIO sees no list but groups",
 } as const;
 
 interface Case {
@@ -87,7 +88,9 @@ const CASES: Case[] = [
   { claims: { policy: "bucket", preferred_username: "plain/docs" }, only, exception: "slash" },
   { claims: { policy: "team", groups: ["docs", "other"] }, only, exception: "several" },
   { claims: { policy: "barred" }, only, exception: "missing" },
-  { claims: { policy: "audience", aud: ["qdfs", "account"] }, only, exception: "list" },
+  { claims: { policy: "audience", aud: ["qdfs", "account"] }, only },
+  { claims: { policy: "readonly,door" }, only },
+  { claims: { policy: "readonly,onlyReading" }, only },
   { claims: { policy: "readonly,writeonly" }, only: /^CopyObject with tags$/, exception: "combined" },
   { claims: { policy: "writeonly", sub: "twice" }, only, exception: "latest" },
   { claims: { policy: "readonly", sub: "twice" }, only },
@@ -157,9 +160,7 @@ test.if(LONG)(
     };
     const exceptionOf = ({ caller }: Difference) => (caller as Caller & Case).exception;
     const { differences, allowedByBoth } = compareDecisions(before, after, new Map());
-    const unexplained = differences.filter((one) =>
-      one.allowedBy === "qdfs" ? exceptionOf(one) !== "list" : !(exceptionOf(one) || isAnnounced(one)),
-    );
+    const unexplained = differences.filter((one) => one.allowedBy === "qdfs" || !(exceptionOf(one) || isAnnounced(one)));
     expect(unexplained.length, describe(unexplained)).toBe(0);
     expect(new Set(differences.flatMap((one) => exceptionOf(one) ?? []))).toEqual(new Set(Object.keys(EXCEPTIONS)));
     expect(allowedByBoth).toBeGreaterThan(after.size / 5);
