@@ -1,4 +1,4 @@
-/** Checks of the documents that need no cluster. test/e2e/documents.test.ts runs the commands in them. */
+/** Checks of the documents that need no cluster. The tests in test/e2e/manual run the commands in them. */
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
@@ -119,7 +119,8 @@ test("the lines of comments fit on a screen", () => {
 });
 
 test("every command that people are told to type is run by a test", () => {
-  const typing = [...find("test/e2e/**/{documents,keycloak,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")]
+  const typing = ["test/e2e/**/{keycloak,reverse-proxy}.test.ts", "test/e2e/manual/*.test.ts", "test/install/*.test.ts"]
+    .flatMap(find)
     .map(read)
     .join("\n");
   const isTyped = (document: string) => typing.includes(`"${document}"`);

@@ -33,7 +33,7 @@ import { bash, block, eventually, get, getObjects, put, putObjects, Running } fr
 import { commitSources, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
-const reference = (name: string) => block("docs/reference/packages.md", name);
+const reference = (name: string) => block("docs/start/install.md", name);
 const cluster = (name: string) => block("docs/operations/separate-servers.md", name);
 const runbook = (name: string) => block("docs/operations/runbooks.md", name);
 const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };

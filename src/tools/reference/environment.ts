@@ -17,7 +17,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
-    TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](../operations/memory.md#requests)",
+    TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](../operations/gateways.md#requests)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
@@ -30,14 +30,14 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",
     "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that have the same",
-    "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](minio-variables.md#the-encryption-key)",
+    "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` is refused unless the cluster is encrypted",
-    "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](minio-variables.md#webhooks)",
+    "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](migration.md#webhooks)",
     MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](oidc.md#minios-variables)",
     MINIO_STS_DURATION: "the longest session of such a provider",
     MINIO_CONFIG_ENV_FILE: "refused, unless it has the value of MinIO's image and names no file",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
-      "[the data directory](server.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
+      "[the data directory](../start/cluster.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
     MINIO_BROWSER: "`off` turns the web console off",

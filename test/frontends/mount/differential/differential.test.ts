@@ -1,6 +1,6 @@
 /**
  * Random programs must get the same results, errors and bytes from a mount as from the local disk. Afterwards a second mount must
- * show the same files, and the versions, the trash and the bytes on the DataNode must be what docs/reference/mount.md promises.
+ * show the same files, and the versions, the trash and the bytes on the DataNode must be what docs/guides/mount.md promises.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -34,8 +34,8 @@ const REGRESSIONS = {
   "appends to a large file do not store it again": `0 open 0 a O_RDWR|O_CREAT; 0 write 0 3000000${APPEND.repeat(4)}`,
 };
 
-test("docs/reference/mount.md names every known difference", () => {
-  const page = readFileSync(join(import.meta.dir, "../../../../docs/reference/mount.md"), "utf8");
+test("docs/guides/mount.md names every known difference", () => {
+  const page = readFileSync(join(import.meta.dir, "../../../../docs/guides/mount.md"), "utf8");
   expect(DIFFERENCES.map(({ because }) => because).filter((words) => !page.includes(words))).toEqual([]);
 });
 

@@ -42,7 +42,7 @@ function parseResults(output: string) {
 const matches = (pattern: string, name: string): boolean => new Bun.Glob(pattern).match(name);
 
 test("each expected failure of pjdfstest follows from the page about mounts", () => {
-  const page = readFileSync(join(ROOT, "docs/reference/mount.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/guides/mount.md"), "utf8");
   expect(FAILURES.map(({ because }) => because).filter((words) => !page.includes(words))).toEqual([]);
 });
 

@@ -1,0 +1,132 @@
+/** Runs the commands of docs/guides, exactly as they are written there. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { resolve } from "node:path";
+import { canMount } from "../../frontends/mount/harness.ts";
+import { installClients } from "../../frontends/s3/clients/install.ts";
+import { Receiver } from "../../frontends/s3/receiver.ts";
+import { LONG } from "../../support/long.ts";
+import { until } from "../harness.ts";
+import { TypedDocument } from "../typed.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", async () => {
+  await using guide = await TypedDocument.open("docs/guides/files.md");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 1");
+  for (const name of ["copy", "sync"]) await guide.type(name);
+  expect(await guide.run("qdfs cat /docs/report.txt")).toContain("the second draft");
+  for (const name of ["versions", "undelete", "snapshot"]) await guide.type(name);
+  expect(await guide.run("qdfs cat /docs-before-review/report.txt")).toContain("first draft");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on Bun", async () => {
+  await using guide = await TypedDocument.open("docs/guides/library.md");
+  await guide.serve("qdfs up --temp");
+  await guide.write("package.json", "{}");
+  // Packing the executable is slow, so that block is left to the long tests of installation.
+  await guide.run(`bun ${resolve(import.meta.dir, "../../../src/tools/build-library.ts")}`);
+  await guide.run("mkdir -p node_modules/qdfs/dist && cp -r dist/library node_modules/qdfs/dist");
+  await guide.run(`cp ${resolve(import.meta.dir, "../../../package.json")} node_modules/qdfs`);
+  expect(guide.left).toEqual(["install"]);
+  expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_000);
+
+  const runs = [
+    { as: "node", check: "tsc --module nodenext node.mts", run: "node node.mjs" },
+    { as: "bun", check: "tsc --module preserve --moduleResolution bundler --noEmit bun.mts", run: "bun bun.mts" },
+  ];
+  const works = async ({ as, check, run }: (typeof runs)[number]) => {
+    const program = guide.program("ts").replaceAll("/notes", `/${as}`);
+    await guide.write(`${as}.mts`, program);
+    await guide.run(check);
+    const shown = [...program.matchAll(/\/\/ => (.*)$/gm)].map(([, line = ""]) => line);
+    expect((await guide.run(run)).trim().split("\n")).toEqual(shown);
+  };
+  await Promise.all(runs.map(works));
+  // Node.js has other code for hashes, which decide where a file is.
+  expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
+});
+
+test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () => {
+  await installClients(resolve(import.meta.dir, "../../frontends/files-service/clients"));
+  await using guide = await TypedDocument.open("docs/guides/grpc.md");
+  await guide.serve("qdfs up --temp --no-s3");
+  expect(await guide.type("grpcurl")).toMatch(/"coordinator": "dn-\d".*"content": "aGVsbG8K".*"path": "\/hello.txt"/s);
+  await guide.write("example.py", guide.program("python"));
+  const said = await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; cmp files.proto copy.proto");
+  expect(said).toMatch(/version 1 is on \['dn-\d', 'dn-\d'.*\nb'hello from Python'\n\['\/notes\/a.txt', '\/notes\/any-size'\]/);
+  await expect(guide.run("qdfs token credential")).rejects.toThrow("need no credential");
+});
+
+test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
+  await installClients(resolve(import.meta.dir, "../../frontends/files-service/clients"));
+  await using guide = await TypedDocument.open("docs/guides/grpc.md");
+  await guide.serve("qdfs up --temp --no-s3 --secure");
+  await guide.run("qdfs login TOKEN");
+  expect(await guide.type("secure")).toContain("has the TLS name sn-1.qdfs.internal");
+  const { credential, servers } = JSON.parse(await guide.run("qdfs token credential --json --ca-file ca.pem"));
+  const { address, tlsName } = servers.at(-1);
+  const tls = `grpc.ssl_channel_credentials(open("ca.pem", "rb").read())`;
+  const both = `grpc.composite_channel_credentials(${tls}, grpc.access_token_call_credentials("${credential}"))`;
+  const channel = `secure_channel("${address}", ${both}, [("grpc.ssl_target_name_override", "${tlsName}")])`;
+  await guide.write("example.py", guide.program("python").replace(/insecure_channel\(.*?\)/, channel));
+  expect(await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; qdfs cat /hello.txt")).toContain("]\nhello\n");
+  await expect(guide.run("qdfs token credential --ca-file example.py")).rejects.toThrow("has other content");
+});
+
+test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an earlier version there", async () => {
+  await using guide = await TypedDocument.open("docs/guides/mount.md");
+  await guide.serve("qdfs up --temp --no-s3");
+  const guarded = { "mkdir projects": "trap 'fusermount3 -u -z -q projects || true' EXIT; mkdir projects" };
+  expect(await guide.type("mount", guarded)).toMatch(/is mounted at .*\nsecond draft\nfirst draft\n/s);
+});
+
+test.if(LONG)("docs/guides/s3.md works with the tools that people have", async () => {
+  await installClients();
+  await using guide = await TypedDocument.open(
+    "docs/operations/gateways.md",
+    "docs/guides/s3.md",
+    "docs/guides/notifications.md",
+  );
+  await guide.serve("qdfs up --temp --no-s3 --secure");
+  await guide.run("qdfs login TOKEN");
+  const said = await guide.type("gateway", { "--port 9000": "--port 0" });
+  const [, accessKey, secretKey] = /AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+)/.exec(said) ?? [];
+  const [{ endpoint = "" } = {}] = guide.ready("s3");
+  const own = { "http://10.0.0.5:9000": endpoint, "=KEY": `=${accessKey}`, "=SECRET": `=${secretKey}` };
+  const tools = await guide.type("tools", own);
+  for (const shown of ["make_bucket: photos", "hello", "snapshot", "restoring", "It works"]) expect(tools).toContain(shown);
+
+  using receiver = new Receiver();
+  await guide.type("webhook", {
+    "--port 9000": `--port ${new URL(endpoint).port}`,
+    "http://10.0.0.8:8080/changed": receiver.url,
+  });
+  const key = `AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secretKey} AWS_REGION=us-east-1`;
+  await guide.type("notifications", { "aws ": `${key} aws `, $S3: endpoint });
+  await guide.run("echo new | qdfs put - /photos/new.jpg");
+  await until(() => receiver.events.includes("Put new.jpg"), "a notification");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("docs/guides/history.md reads, restores and copies a bucket as it was", async () => {
+  await installClients();
+  await using guide = await TypedDocument.open("docs/guides/history.md");
+  await guide.serve("qdfs up --temp --nodes 1 --no-s3");
+  await guide.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
+  await guide.run("echo cat | qdfs put - /photos/cat.jpg; echo dog | qdfs put - /photos/dog.jpg");
+  await guide.type("keep");
+  const { name, at } = JSON.parse((await guide.run("qdfs bucket at photos now --json")).split("\n")[0]);
+  await guide.run("for name in cat.jpg note.txt; do echo ruined | qdfs put - /photos/$name; done; qdfs rm /photos/dog.jpg");
+  const keys = "AWS_ACCESS_KEY_ID=my-key AWS_SECRET_ACCESS_KEY=my-secret AWS_EC2_METADATA_DISABLED=true";
+  const aws = `${keys} aws --region us-east-1 --endpoint-url ${guide.ready("s3")[0].endpoint}`;
+  const own = { "2h": at, "photos--at-20261229t090000z": name, aws };
+  expect(await guide.type("name", own)).toContain(name);
+  expect(await guide.type("read", own)).toContain("dog.jpg");
+  expect(await guide.type("preview", own)).toContain("note.txt");
+  for (const block of ["restore", "copy", "purge"]) await guide.type(block, own);
+  expect(await guide.run("cat cat.jpg; qdfs cat /photos/cat.jpg; qdfs cat /photos-before/dog.jpg")).toStartWith(
+    "cat\ncat\ndog\n",
+  );
+  expect(guide.left).toEqual([]);
+});

@@ -1,0 +1,139 @@
+/** Runs the commands of the pages on running a cluster, exactly as they are written there. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { Collector } from "../../adapters/telemetry/collector.ts";
+import { LONG } from "../../support/long.ts";
+import { startCluster, until } from "../harness.ts";
+import { S3Gateway } from "../s3-gateway.ts";
+import { TypedDocument } from "../typed.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+test.if(LONG)(
+  "docs/operations/separate-servers.md makes a secure cluster of three machines, which goes on without the first",
+  async () => {
+    await using guide = await TypedDocument.open("docs/operations/separate-servers.md");
+    for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
+    await guide.run("echo hello | qdfs put - /a --wait 1m");
+    // If the first three DataNodes have placed the partitions, two copies are in the first rack until they have moved.
+    await guide.run(`until qdfs status --json | grep '"rebalance":null'; do sleep 0.5; done`);
+    for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await guide.kill(directory);
+    expect(await guide.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
+  },
+);
+
+test.if(LONG)("the pages on operations work for an operator, from the first server to the last recovery", async () => {
+  await using manual = await TypedDocument.open(
+    "docs/operations/separate-servers.md",
+    "docs/operations/monitoring.md",
+    "docs/operations/scaling.md",
+    "docs/operations/runbooks.md",
+    "docs/operations/space.md",
+    "docs/operations/disks.md",
+    "docs/operations/backup.md",
+    "docs/operations/second-site.md",
+  );
+  for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
+  await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
+  for (const name of ["doctor", "watch", "weights", "grow", "drain"]) await manual.type(name);
+  await manual.kill("/disk4/qdfs");
+  await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
+  await manual.type("dead", { "dn-2": "dn-4" });
+  await manual.type("files");
+  await manual.run("qdfs rm /reports/q3.pdf");
+  for (const name of ["files-back", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
+  await manual.type("remove");
+  await manual.run('qdfs status | grep "3 SuperNodes"');
+  for (const place of ["", "-at-4", "-at-2"]) await manual.kill(`/var/lib/qdfs/super${place}`);
+  await manual.serve("qdfs supernode --host 10.0.0.2 --port 7000 --data /var/lib/qdfs/super --without-others");
+  await manual.run("qdfs token create --name afterwards");
+  await manual.kill("/var/lib/qdfs/super-at-2");
+  await manual.type("recover");
+  await manual.kill("/var/lib/qdfs/super-2");
+  await manual.type("restore");
+  expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
+  // test/install/install.test.ts runs these with the Debian package, and replacement.test.ts on machines in namespaces.
+  const runbooks = [
+    "replace-disk",
+    "replace-machine",
+    "lost-supernodes",
+    "lost-majority",
+    "retire",
+    "renumber",
+    "new-disk",
+    "alone",
+  ];
+  // backup-guide.test.ts runs these, and test/install/install.test.ts the one for the package.
+  const backups = [
+    "first-backup",
+    "next-backup",
+    "new-server",
+    "restore-all",
+    "take-over",
+    "restore-part",
+    "scheduled",
+    "packaged-backup",
+    "check-backup",
+  ];
+  const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
+  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
+});
+
+test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, and restores a lost cluster", async () => {
+  const key = { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" };
+  await using stack = new AsyncDisposableStack();
+  const openSite = async () => {
+    const guide = stack.use(await TypedDocument.open("docs/operations/second-site.md"));
+    await guide.serve("qdfs up --temp --nodes 1 --no-s3");
+    await guide.serve("QDFS_S3_ACCESS_KEY=minioadmin QDFS_S3_SECRET_KEY=minioadmin qdfs s3 --port 0");
+    return guide;
+  };
+  const keys = "export AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=minioadmin";
+  // The mirror exits when it is ended, or at the latest with the timeout.
+  const from = (url: string, endpoint: string) => ({
+    "=KEY": "=minioadmin",
+    "=SECRET": "=minioadmin",
+    [url]: endpoint,
+    " &": " --timeout 5m >log 2>&1 &",
+  });
+  const complete = "timeout 120 sh -c 'until qdfs mirror status | grep -q \"complete as of\"; do sleep 0.2; done'";
+  const copy = await openSite();
+  {
+    await using home = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+    await using gateway = await S3Gateway.start(home, key);
+    await home.ok(["bucket", "create", "photos", "--versions", "on"]);
+    for (const text of ["one", "two"]) await gateway.bucket("photos").write("a.txt", text);
+    await copy.type("mirror", from("https://home.example:9000", gateway.ready.endpoint));
+    await copy.run(complete);
+    expect(await copy.type("mirror-status", { "qdfs mirror verify": `${keys}; qdfs mirror verify` })).toContain("0 different");
+  }
+  expect(await copy.type("mirror-end")).toContain("accepts writes now");
+  await copy.run("echo three | qdfs put - /photos/a.txt");
+  const restored = await openSite();
+  await restored.type("mirror-back", from("https://copy.example:9000", copy.ready("s3")[0]?.endpoint));
+  await restored.run(complete);
+  await restored.type("mirror-end");
+  expect(await restored.run("for version in 1 2 3; do qdfs cat /photos/a.txt@$version; done")).toContain("onetwothree");
+  const [, secret] = /AWS_SECRET_ACCESS_KEY=(\S+)/.exec(await restored.type("mirror-user")) ?? [];
+  const asUser = { "=KEY": "=mirror", "=SECRET": `=${secret}` };
+  await copy.type("mirror", { ...from("https://home.example:9000", restored.ready("s3")[0]?.endpoint), ...asUser });
+  await copy.run(complete);
+  expect((await copy.run("qdfs versions /photos/a.txt --json | wc -l")).trim()).toBe("3");
+});
+
+test.if(LONG)("docs/operations/erasure-coding.md changes the code of a cluster", async () => {
+  await using guide = await TypedDocument.open("docs/operations/erasure-coding.md");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 6 --storage 4+2");
+  expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
+  expect(await guide.type("set")).toMatch(/then +2\+2: large files take 2 times.*everything is stored as copies/s);
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("docs/operations/tracing.md leads an operator to a trace", async () => {
+  using collector = new Collector();
+  const own = { "http://127.0.0.1:4318": collector.url, "/data": "./data --port 7000 --address 127.0.0.1:0" };
+  await using guide = await TypedDocument.open("docs/operations/tracing.md");
+  for (const name of ["traced", "put"]) await guide.type(name, own);
+  const services = () => new Set(collector.spans.map(({ service }) => service));
+  await until(() => services().has("qdfs") && services().has("qdfs-datanode"), "the trace");
+  expect(guide.left).toEqual([]);
+});

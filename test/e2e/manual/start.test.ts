@@ -1,0 +1,132 @@
+/** Runs the commands of README.md and docs/start, exactly as they are written there. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { installClients } from "../../frontends/s3/clients/install.ts";
+import { MinioWriter } from "../../host/minio/writer.ts";
+import { LONG } from "../../support/long.ts";
+import { builtBinary, scratch, startCluster, until } from "../harness.ts";
+import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
+import { S3Gateway } from "../s3-gateway.ts";
+import { TypedDocument } from "../typed.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+test("README.md and the quick start work for a newcomer, line by line", async () => {
+  await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
+  // The harness has built it.
+  await readme.type("start", { "npm start": "dist/qdfs up" });
+  const tour = await readme.type("tour");
+  for (const shown of ["hello, quorum", "exit code 4", "identical", "early-ack", "eventual"]) expect(tour).toContain(shown);
+  const pid = readme.ready("").find(({ id }) => id === "dn-3")?.pid;
+  const killed = await readme.type("kill", { PID: String(pid) });
+  for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
+  expect(await readme.type("bench")).toContain("all as promised");
+  expect(readme.left).toEqual(["use", "design", "machines", "s3"]);
+});
+
+test.if(LONG)("the servers of README.md serve its commands, and the S3 client of the quick start", async () => {
+  await installClients();
+  await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
+  // first-commands.test.ts runs this block unchanged. Here the servers need free ports.
+  const dataNodes = [1, 2, 3].map((n) => [`--port 500${n}`, `--port 710${n} --data ./dn${n} --supernode 127.0.0.1:7000`]);
+  await readme.type("design", { "--quorum": "--port 7000 --data ./super --quorum", ...Object.fromEntries(dataNodes) });
+  await readme.run("echo ready | qdfs put - /ready --wait 1m");
+  await readme.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
+  const [{ endpoint = "" } = {}] = readme.ready("s3");
+  const own = { "http://127.0.0.1:9000": endpoint, "=KEY": "=my-key", "=SECRET": "=my-secret AWS_EC2_METADATA_DISABLED=true" };
+  await readme.write("README.md", "some text\n");
+  await readme.type("use", own);
+  await readme.run("cmp README.md copy.md && cmp README.md from-s3.md");
+  expect(await readme.type("s3", own)).toContain("hello, S3");
+});
+
+test.if(LONG)("docs/start/moving.md brings the objects of another service", async () => {
+  await using old = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+  const key = { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" };
+  await using service = await S3Gateway.start(old, key);
+  await old.ok(["mkdir", "/photos"]);
+  await service.bucket("photos").write("a.txt", "from there");
+  await using guide = await TypedDocument.open("docs/start/moving.md");
+  await guide.serve("qdfs up --temp --no-s3 --secure");
+  await guide.run("qdfs login TOKEN");
+  const own = { "-key KEY": "-key minioadmin", "=SECRET": "=minioadmin" };
+  expect(await guide.type("key", own)).toContain("AWS_ACCESS_KEY_ID=minioadmin");
+  const there = { "=KEY": "=minioadmin", "=SECRET": "=minioadmin", "http://10.0.0.7:9000": service.ready.endpoint };
+  await guide.type("import", there);
+  expect(await guide.run("qdfs cat /photos/a.txt")).toBe("from there\n");
+  using volume = scratch();
+  const minio = new MinioWriter(volume.path);
+  minio.object("kept/b.txt", { body: "from a directory" });
+  await guide.type("directory", { "/old/minio": minio.root });
+  expect(await guide.run("qdfs cat /kept/b.txt")).toBe("from a directory\n");
+  const here = { "server /data": "server /data --port 0 --address 127.0.0.1:0", "/data": minio.root };
+  expect(await guide.type("volume", here)).toContain("this would copy 1 bucket");
+  await guide.type("remove", here);
+  await until(() => !existsSync(join(minio.root, "kept")), "MinIO's files are deleted");
+  await guide.stop("");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook survives a crash and a change of disks", async () => {
+  await using guide = await TypedDocument.open("docs/start/one-machine.md");
+  const start = async () => {
+    await guide.type("server", { "/data": "./data --port 7000 --address 127.0.0.1:0" });
+    await guide.run("timeout 60 sh -c 'until qdfs doctor -q; do sleep 1; done'");
+    await guide.type("check");
+  };
+  await start();
+  // The guide for S3 clients comes next, and creates these.
+  await guide.run("qdfs bucket create photos && qdfs mkdir /site");
+  await guide.run("echo kept | qdfs put - /photos/a; qdfs rm /photos/a");
+  await guide.run(guide.inline("qdfs purge"));
+  await guide.run(`${guide.inline("qdfs restore")} /photos/a`);
+
+  await guide.kill("");
+  await start();
+  expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
+
+  await guide.stop("");
+  await guide.run(`mkdir -p mnt/new; ${guide.inline("cp ").replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
+  await start();
+  expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on several machines, and let them grow", async () => {
+  await using network = await TestNetwork.create(4);
+  const [node1, , node3, node4] = network.machines;
+  const three = network.machines.slice(0, 3);
+  const texts = await Promise.all(["README.md", "docs/start/cluster.md"].map((page) => Bun.file(page).text()));
+  const blocks = new Map([...texts.join("").matchAll(/^```sh (\S+)\n(.*?)^```$/gms)].map(([, name, block]) => [name, block]));
+  const ours = (text: string) =>
+    text.replaceAll(/\/(?=data|disk)/g, `${network.mount}/`).replaceAll(/ cluster-secret/g, ` ${network.secretFile}`);
+  /** Types the block's other commands on the first of the machines, and its server's command on all of them. */
+  const type = async (name: string, machines: readonly TestMachine[]) => {
+    const [commands, server] = ours(blocks.get(name)).split(/^qdfs server (.*)$/m);
+    blocks.delete(name);
+    const typed = await machines[0].exec(["bash", "-ec", `qdfs() { "$0" "$@"; }\n${commands}`, builtBinary()]);
+    expect(typed).toMatchObject({ exit: 0 });
+    const env = Object.fromEntries([...commands.matchAll(/(MINIO_\w+)=(\S+)/g)].map(([, variable, value]) => [variable, value]));
+    if (server !== undefined) await Promise.all(machines.map((machine) => machine.start(server.split(" "), env).ready));
+    return typed.stdout.toString();
+  };
+  const startAgain = async () => {
+    for (const machine of network.machines) await machine.crash().then(() => machine.wipe());
+  };
+  await type("machines", three);
+  await startAgain();
+  await type("secret", [node1]);
+  await type("server", three);
+  expect(await type("status", [node3])).toMatch(/3 SuperNodes.*qdfs login /s);
+  await type("four", [node4]);
+  await until(async () => (await node4.rows(["nodes"])).length === 8, "the fourth machine has joined");
+  await startAgain();
+  await type("disks", [node4]);
+  await node1.start([`${network.mount}/data`]).ready;
+  await node1.ok(["put", "-", "/a"], { stdin: "hello" });
+  await node1.stop();
+  await type("three", three);
+  expect(await node3.ok(["cat", "/a"])).toBe("hello");
+  expect([...blocks.keys()]).toEqual(["start", "use", "design"]);
+});
