@@ -41,6 +41,8 @@ export interface Assembly extends Connections {
   readonly chunkCache?: ChunkCache | undefined;
   /** Only gateways have one. */
   readonly cacheGroup?: CacheGroup | undefined;
+  /** Whether the DataNode with this HTTP address runs on this machine. Its chunks are then preferred. */
+  readonly isLocal?: ((http: string) => boolean) | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Opens connections with which a gateway acts on behalf of the owner of an S3 key. Only in a secure cluster. */
@@ -59,7 +61,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);
     const peers = new Peers(dialer, holder);
-    const stores = new ChunkStores(bulk, peers, holder, runtime);
+    const stores = new ChunkStores(bulk, peers, holder, runtime, assembly.isLocal);
     const close = async () => {
       await stores.finishCopies();
       dialer.close();

@@ -2,6 +2,8 @@
 
 import { realRuntime } from "../adapters/runtime/runtime.ts";
 import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
+import { CachedChunkConnections } from "../adapters/transport/http/cached-chunks.ts";
+import { HttpConnections } from "../adapters/transport/http/connections.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
 import { askCertificate } from "../adapters/transport/http/introduction.ts";
 import { type FindLocalFiles, LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
@@ -11,7 +13,7 @@ import { keyFromSeed } from "../core/access/keys.ts";
 import { tokenIn } from "../core/access/token.ts";
 import { parseAddresses } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
-import type { Credentials, LocalChunkFiles, Runtime } from "../core/ports.ts";
+import type { Credentials, LocalChunkFiles, ReadResident, Runtime } from "../core/ports.ts";
 import { SecurityMode } from "../core/wire/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
@@ -29,12 +31,14 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
 type InternalOptions = Partial<
-  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache" | "cacheGroup">
+  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache" | "cacheGroup" | "isLocal">
 > & {
   /** The credentials of a server, which has no token. */
   readonly credentials?: Credentials | undefined;
   /** Finds the files of the DataNode with this disk ID, if they are on this machine. */
   readonly localFiles?: ((diskId: string) => LocalChunkFiles | undefined) | undefined;
+  /** Reads the cached chunks of the DataNodes that `isLocal` names. */
+  readonly readResident?: ReadResident | undefined;
 };
 
 /**
@@ -57,14 +61,18 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
           { allowsOpen: () => (client?.map.security?.mode ?? SecurityMode.SECURE) !== SecurityMode.SECURE },
         );
   const clusterId = () => client?.map.clusterId ?? "";
-  const { localFiles } = options;
-  // With several DataNodes, all bytes go through sockets, so that one disk that hangs cannot block the client.
+  const { localFiles, isLocal, readResident } = options;
+  // With several DataNodes, the client uses none of their disks, so that one that hangs cannot block it.
   const findFiles: FindLocalFiles | undefined =
     localFiles &&
     ((http) => {
       const [node, other] = client?.map.nodes ?? [];
       return node?.http === http && other === undefined ? localFiles(node.diskId) : undefined;
     });
+  const forChunks = (): HttpConnections => {
+    if (findFiles) return new LocalChunkConnections(findFiles);
+    return isLocal && readResident ? new CachedChunkConnections(isLocal, readResident) : new HttpConnections();
+  };
   client = await assemble({
     addresses: token?.addresses ?? given,
     cache: cacheDir === null ? noMapCache : new FileMapCache(cacheDir, runtime.random),
@@ -76,9 +84,10 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     openSpill: options.openSpill,
     chunkCache: options.chunkCache,
     cacheGroup: options.cacheGroup,
+    isLocal,
     traceparent: options.traceparent,
-    ...connectionsWith(runtime, credentials, clusterId, findFiles),
-    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, findFiles)),
+    ...connectionsWith(runtime, credentials, clusterId, forChunks()),
+    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, forChunks())),
   });
   return client;
 }
@@ -88,9 +97,9 @@ function connectionsWith(
   runtime: Runtime,
   credentials: Credentials | undefined,
   meant: () => string,
-  findFiles: FindLocalFiles | undefined,
+  forChunks: HttpConnections,
 ): Connections {
-  const bulk = new HttpBulkClient(runtime, credentials, findFiles && new LocalChunkConnections(findFiles));
+  const bulk = new HttpBulkClient(runtime, credentials, forChunks);
   return {
     control: new HttpControlDialer(runtime, credentials, meant),
     sessions: (counter, clusterId) =>

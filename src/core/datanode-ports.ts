@@ -318,8 +318,11 @@ export interface ChunkFiles {
   readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground?: boolean): Promise<void>;
   /** A blob that an HTTP response can stream, without copying unless it is encrypted. Undefined: it cannot be opened. */
   blob(chunk: ChunkId): Blob | SealedBlob | undefined;
-  /** Loads these bytes into the page cache, so that sending them from `blob` does not block. @throws QdfsError NOT_FOUND */
-  prefetch?(chunk: ChunkId, start: number, length: number): Promise<void>;
+  /**
+   * Loads these bytes into the page cache, so that sending them from `blob` does not block. Returns the absolute path of the
+   * file, unless the load has failed or the file system cannot tell what is cached. @throws QdfsError NOT_FOUND
+   */
+  prefetch?(chunk: ChunkId, start: number, length: number): Promise<string | undefined>;
   /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */
   quarantine(chunk: ChunkId): Promise<void>;
   /** Moves a quarantined file with this checksum back, durably. False if there is none. @throws QdfsError if that is unknown */

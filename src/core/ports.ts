@@ -469,6 +469,9 @@ export interface LocalChunkFiles {
   readCached(chunk: ChunkId, target: Uint8Array, start: number): boolean;
 }
 
+/** Fills `target` from a file without any access to its disk. Returns false if that is not possible. */
+export type ReadResident = (path: string, start: number, target: Uint8Array) => boolean;
+
 export interface StagedFile {
   readonly name: string;
   /** Closes the file, and removes it unless the DataNode has taken it. */
@@ -513,8 +516,8 @@ export interface SealedBlob {
 export interface OpenedChunk {
   /** The whole chunk, not yet read. */
   readonly blob: Blob | SealedBlob;
-  /** Await this before these bytes of a plain `blob` are sent, which would otherwise block until the disk has read them. */
-  prefetch?(start: number, length: number): Promise<void> | undefined;
+  /** Await this before these bytes of a plain `blob` are sent. See ChunkFiles.prefetch. */
+  prefetch?(start: number, length: number): Promise<string | undefined> | undefined;
   /** The registers that own it. */
   readonly owners: readonly Path[];
   readonly checksum: string;

@@ -346,6 +346,7 @@ export interface TestCluster {
     timeoutMs?: number;
     retryTimeoutMs?: number;
     absentMs?: number;
+    isLocal?: (http: string) => boolean;
   }): Promise<Client>;
   /** Advances virtual time and turns the event loop until the promise settles. */
   run<Result>(promise: Promise<Result>): Promise<Result>;
@@ -392,7 +393,7 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
       if (outcome instanceof QdfsError) return outcome;
       throw new Error(`expected a QdfsError, got ${String(outcome)}`);
     },
-    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs, absentMs } = {}) =>
+    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs, absentMs, isLocal } = {}) =>
       await run(
         assemble({
           addresses,
@@ -401,6 +402,7 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
           timeoutMs,
           retryTimeoutMs,
           absentMs,
+          isLocal,
           control,
           bulk,
           sessions: (lamport) => {

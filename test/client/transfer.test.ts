@@ -456,3 +456,35 @@ test("a DataNode that answers at the outdated addresses of others counts as one 
   const client = await c.client();
   await expect(c.run(client.put("/f", someBytes(20_000)))).rejects.toThrow("dn-1 answers at the address of");
 });
+
+test.each([
+  ["is slow", 200],
+  ["hangs", 3_600_000],
+])("the copy on this machine is read, except while its disk %s", async (_, faultMs) => {
+  const c = testCluster();
+  remembering(c);
+  const client = await c.client({ isLocal: (http) => http === "n2:2" });
+  const bytes = someBytes(40_000);
+  await c.run(client.put("/f", bytes));
+  const getChunk = c.bulk.getChunk.bind(c.bulk);
+  const localReads = async (localMs: number): Promise<number> => {
+    let count = 0;
+    c.bulk.getChunk = async (http, chunk, request) => {
+      if (http === "n2:2") count += 1;
+      await new Promise<void>((resolve, reject) => {
+        c.runtime.timers.after(http === "n2:2" ? localMs : 10, resolve);
+        request?.signal?.addEventListener("abort", () => reject(new QdfsError("NODE_SILENT", "cancelled")));
+      });
+      return await getChunk(http, chunk, request);
+    };
+    expect(Buffer.compare((await c.run(client.read("/f"))).bytes, bytes)).toBe(0);
+    return count;
+  };
+  await localReads(10); // each replica is measured once
+  expect(await localReads(10)).toBe(40);
+  expect(await localReads(faultMs)).toBeLessThanOrEqual(CHUNKS_IN_FLIGHT);
+  c.runtime.advance(11_000);
+  expect(await localReads(faultMs)).toBe(1);
+  c.runtime.advance(11_000);
+  expect(await localReads(10)).toBeGreaterThanOrEqual(40 - CHUNKS_IN_FLIGHT);
+});

@@ -19,6 +19,8 @@ import type { Peers } from "../cluster/peers.ts";
 const CHUNK_LAGGARD_MS = 10_000;
 /** How long a closing client waits for the remaining copies of chunks that are durable at W. */
 const CLOSE_TIMEOUT_MS = 1_000;
+/** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
+export const CHUNK_HEDGE_MS = 500;
 /** A shard that is unanswered for this long, or twice the usual time of a chunk if longer, is replaced by a parity shard. */
 const SHARD_HEDGE_MS = 250;
 /** The chunks of a failed upload are freed after this long, so that the writes in progress have ended. */
@@ -27,11 +29,17 @@ const RELEASE_AFTER_MS = 2_000;
 const WEIGHT = 1 / 4;
 /** The assumed read latency of a DataNode that has not been read from yet. */
 const UNMEASURED_MS = 1;
+/** The copy on this machine needs no network, so it is read unless that takes this many times as long as reading another. */
+const LOCAL_ADVANTAGE = 2;
+/** If a DataNode on this machine has not been read from for this long, one read measures it anew. */
+const LOCAL_STALE_MS = 2_000;
 
 interface Measured {
   inFlight: number;
   /** Smoothed time of one chunk read, ms. 0 means none yet. */
   readMs: number;
+  readAtMs: number;
+  readsInFlight: number;
   failedAtMs: number;
   lagsUntilMs: number;
 }
@@ -45,21 +53,23 @@ export class ChunkStores {
   #isClosing = false;
   readonly #holder: MapHolder;
   readonly #runtime: Runtime;
+  readonly #isLocal: ((http: string) => boolean) | undefined;
   #copies = new Set<Promise<unknown>>();
   #measured = new Map<NodeNumber, Measured>();
   /** The `traceparent` of the operation that moves the chunks; undefined: it is not traced. */
   #trace: string | undefined;
 
-  constructor(bulk: BulkClient, peers: Peers, holder: MapHolder, runtime: Runtime) {
+  constructor(bulk: BulkClient, peers: Peers, holder: MapHolder, runtime: Runtime, isLocal?: (http: string) => boolean) {
     this.#bulk = bulk;
     this.#peers = peers;
     this.#holder = holder;
     this.#runtime = runtime;
+    this.#isLocal = isLocal;
   }
 
   /** A view of this object whose transfers carry the given trace context. */
   within(trace: string): ChunkStores {
-    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime);
+    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.#isLocal);
     stores.#copies = this.#copies;
     stores.#measured = this.#measured;
     stores.#trace = trace;
@@ -166,16 +176,34 @@ export class ChunkStores {
         return await this.#fetch("fetch chunk", node, chunk, { signal, allocate });
       }
     };
-    const measured = this.#of(node);
-    const startedMs = this.#runtime.clock.monotonicMs();
-    const bytes = await this.#counted(node, signal, () =>
+    const bytes = await this.#timed(node, signal, () =>
       this.#fetch("fetch chunk", node, chunk, { signal, allocate, onCached, readStripe: fromShards }),
     );
-    const tookMs = this.#runtime.clock.monotonicMs() - startedMs;
-    measured.readMs = measured.readMs === 0 ? tookMs : measured.readMs + (tookMs - measured.readMs) * WEIGHT;
     const isDeferred = onCached !== undefined && bytes.length === 0; // the caller reads and verifies the cached chunk later
     if (bytes !== verified && !isDeferred) requireIntact(wanted, bytes);
     return bytes;
+  }
+
+  /** Runs the read of a chunk, and records how long it took. */
+  async #timed(node: NodeNumber, signal: AbortSignal, read: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const { clock } = this.#runtime;
+    const measured = this.#of(node);
+    const startedMs = clock.monotonicMs();
+    const isLocal = this.#isOnThisMachine(node);
+    const isFirst = isLocal && this.#isStale(node);
+    measured.readsInFlight += 1;
+    try {
+      const bytes = await this.#counted(node, signal, read);
+      measured.readAtMs = clock.monotonicMs();
+      measured.readMs += (measured.readAtMs - startedMs - measured.readMs) * (isFirst || measured.readMs === 0 ? 1 : WEIGHT);
+      return bytes;
+    } catch (error) {
+      // A read that another replica has overtaken is cancelled. Without this, a hung disk would stay the first choice.
+      if (isLocal && clock.monotonicMs() - startedMs >= CHUNK_HEDGE_MS) measured.failedAtMs = clock.monotonicMs();
+      throw error;
+    } finally {
+      measured.readsInFlight -= 1;
+    }
   }
 
   /** Reads a range of a chunk or shard, without verifying it. Rejects as BulkClient.getChunk does. */
@@ -263,14 +291,34 @@ export class ChunkStores {
   /** Sorts `replicas` by latency and requests in flight, best first. Nodes that failed or lagged recently come last. */
   readOrder(replicas: readonly NodeNumber[], random: Random): readonly NodeNumber[] {
     const nowMs = this.#runtime.clock.monotonicMs();
+    const local = replicas.filter((node) => this.#isOnThisMachine(node));
     const scored = replicas.map((node) => {
       const { inFlight, readMs, lagsUntilMs } = this.#of(node);
       const bad = this.#hasFailed(node) || nowMs < lagsUntilMs;
+      if (local.length === 1 && node === local[0]) return { node, bad: bad || this.lags(node), score: this.#localScore(node) };
       // The random factor spreads chunks over equally good stores, and makes sure that each is asked now and then.
       const score = (readMs || UNMEASURED_MS) * (1 + inFlight + this.#holder.inFlightHint(node)) * (0.75 + random.unit() / 2);
       return { node, bad, score };
     });
     return scored.sort((a, b) => Number(a.bad) - Number(b.bad) || a.score - b.score).map(({ node }) => node);
+  }
+
+  /** Requests in flight do not count here: the page cache has no queue, and a disk's queue shows in the time of its reads. */
+  #localScore(node: NodeNumber): number {
+    const { readMs, readAtMs, readsInFlight, failedAtMs } = this.#of(node);
+    if (readsInFlight === 0 && this.#isStale(node)) return 0;
+    // After a failure, only one read at a time tries the node.
+    return failedAtMs > readAtMs ? Number.POSITIVE_INFINITY : readMs / LOCAL_ADVANTAGE;
+  }
+
+  #isStale(node: NodeNumber): boolean {
+    const { readMs, readAtMs } = this.#of(node);
+    // The reads that measure a slow disk take at most a twentieth of the time.
+    return this.#runtime.clock.monotonicMs() - readAtMs >= Math.max(LOCAL_STALE_MS, 20 * readMs);
+  }
+
+  #isOnThisMachine(node: NodeNumber): boolean {
+    return this.#isLocal?.(this.#peers.http(node)) ?? false;
   }
 
   readMs(node: NodeNumber): number {
@@ -324,7 +372,8 @@ export class ChunkStores {
   #of(node: NodeNumber): Measured {
     let measured = this.#measured.get(node);
     if (measured === undefined) {
-      measured = { inFlight: 0, readMs: 0, failedAtMs: Number.NEGATIVE_INFINITY, lagsUntilMs: 0 };
+      const never = Number.NEGATIVE_INFINITY;
+      measured = { inFlight: 0, readMs: 0, readAtMs: never, readsInFlight: 0, failedAtMs: never, lagsUntilMs: 0 };
       this.#measured.set(node, measured);
     }
     return measured;

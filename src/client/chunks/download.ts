@@ -18,12 +18,10 @@ import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
+import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
 import { type DeferredSpan, DownloadWindow, type PlacedChunk } from "./download-window.ts";
 import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";
 import { isZeros } from "./zeros.ts";
-
-/** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
-const CHUNK_HEDGE_MS = 500;
 
 export interface DownloadPorts extends RangePorts {
   readonly chunkCache?: CallerCache | undefined;

@@ -8,6 +8,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { localChunkFiles } from "../../adapters/storage/datanode/local-chunk-files.ts";
 import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/files/access-log-file.ts";
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
+import { residentReader } from "../../adapters/storage/files/resident-read.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
 import { EventLoopWatch, processMetrics } from "../../adapters/telemetry/process-metrics.ts";
 import {
@@ -25,6 +26,7 @@ import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
+import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/messages.ts";
@@ -86,7 +88,7 @@ export interface S3Options {
   readonly trustedProxies?: readonly string[];
   /** The whole cluster runs together with this gateway, and stops with it. */
   readonly isWholeCluster?: boolean;
-  /** The DataNodes at this host name stop together with this gateway. */
+  /** The DataNodes at this host name stop together with this gateway, which prefers their copies of chunks. */
   readonly machine?: string;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
@@ -170,7 +172,7 @@ interface Resources {
 }
 
 async function openResources(options: S3Options): Promise<Resources> {
-  const { addresses, tls, nodeDirectory, siblings, runtime } = options;
+  const { addresses, tls, nodeDirectory, machine, siblings, runtime } = options;
   const certificate = tls && (siblings?.certificate ?? readCertificate(tls));
   const toFirst = async (lines: string): Promise<void> => await siblings?.tell({ kind: "accessLog", lines });
   const writeAccessLog = options.accessLog && (isFirstOnPort(options) ? openAccessLog(options.accessLog) : toFirst);
@@ -184,6 +186,7 @@ async function openResources(options: S3Options): Promise<Resources> {
     addresses,
     runtime,
     localFiles,
+    ...(machine !== undefined && { isLocal: (http) => hostOf(http) === machine, readResident: residentReader() }),
     chunkCache: cache,
     traceparent: currentTraceparent,
     soleReplicaTimeoutMs: S3_SOLE_REPLICA_MS,

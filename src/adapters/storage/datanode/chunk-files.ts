@@ -13,7 +13,7 @@
 
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../../core/base/checksum.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -202,11 +202,12 @@ export class DiskChunkFiles implements ChunkFiles {
     return { size: Math.max(0, size - SEAL_BYTES), open };
   }
 
-  async prefetch(chunk: ChunkId, start: number, length: number): Promise<void> {
+  async prefetch(chunk: ChunkId, start: number, length: number): Promise<string | undefined> {
     const path = this.#pathOf(chunk);
     // An error of the disk is left to the read that follows.
     const hasWaited = await reading(path, () => prefetch(this.#cached, path, start, length)).catch(ignoreFailure);
     if (hasWaited !== false && !existsSync(path)) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
+    return hasWaited !== undefined && this.#cached.isSupported ? resolve(path) : undefined;
   }
 
   async quarantine(chunk: ChunkId): Promise<void> {

@@ -12,7 +12,7 @@ const BEYOND_ANY_FILE = 2 ** 40;
 /** Returns the number of bytes that were read, or -1. */
 type ReadNoWait = (file: number, target: Uint8Array, start: number) => number;
 
-function loadRead(): ReadNoWait | undefined {
+export function loadReadNoWait(): ReadNoWait | undefined {
   if (process.platform !== "linux") return undefined;
   try {
     const { dlopen, ptr }: typeof import("bun:ffi") = require("bun:ffi");
@@ -44,7 +44,7 @@ export class CachedReader {
    * any error. The path must have been looked up recently, so that opening it does not wait for the disk either.
    */
   read(path: string, start: number, target: Uint8Array): boolean {
-    if (this.#read === "not loaded") this.#read = loadRead();
+    if (this.#read === "not loaded") this.#read = loadReadNoWait();
     if (this.#read === undefined || target.length === 0) return false;
     try {
       const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);

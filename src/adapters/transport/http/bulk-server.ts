@@ -13,6 +13,7 @@ import { isShardName } from "../../../core/wire/stripe.ts";
 import { traffic } from "../../telemetry/traffic.ts";
 import { receivedPieces } from "./bodies.ts";
 import {
+  ACCEPT_CACHED_HEADER,
   ACCEPT_FILE_HEADER,
   ACCEPT_STRIPE_HEADER,
   type ByteRange,
@@ -150,7 +151,10 @@ async function get(
   if (request.method !== "HEAD") traffic.sentBytes += sentBytes;
   if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sentBytes >= LOCAL_BYTES_MIN)
     return new Response(range === undefined ? String(sizeBytes) : `${sentBytes} ${range.start}`, { status: FILE_STATUS });
-  if (stored instanceof Blob && request.method !== "HEAD") await prefetch?.(range?.start ?? 0, sentBytes);
+  const start = range?.start ?? 0;
+  const path = stored instanceof Blob && request.method !== "HEAD" ? await prefetch?.(start, sentBytes) : undefined;
+  if (request.headers.has(ACCEPT_CACHED_HEADER) && path !== undefined && sentBytes >= LOCAL_BYTES_MIN)
+    return new Response(`${sentBytes} ${start} ${path}`, { status: FILE_STATUS });
   if (range === undefined) return new Response(blob, { headers });
   const partial = { ...headers, "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
   return new Response(blob, { status: 206, headers: partial });

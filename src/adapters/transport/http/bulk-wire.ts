@@ -21,6 +21,8 @@ export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
 export const STAGED_HEADER = "x-qdfs-staged";
 /** Present if the client can read the DataNode's files. The DataNode may then answer with FILE_STATUS and the chunk's size. */
 export const ACCEPT_FILE_HEADER = "x-qdfs-accept-file";
+/** Present if the client can read the DataNode's page cache. The answer may then be FILE_STATUS with `SIZE START PATH`. */
+export const ACCEPT_CACHED_HEADER = "x-qdfs-accept-cached";
 /** The HTTP status (See Other) that tells the client to read the chunk's file. For a range, its body is `SIZE START`. */
 export const FILE_STATUS = 303;
 /** Smaller chunks always go through the socket, because opening their file would cost more than the copy. */
