@@ -106,7 +106,7 @@ export interface OidcState {
   /** Oldest first. */
   readonly revocations: readonly Revocation[];
   readonly providers: readonly ProviderSummary[];
-  /** The number of changes that only recorded a provider. If it equals `serial`, the cluster has never had users. */
+  /** How many changes only recorded a provider or restored revocations. If it equals `serial`, there have never been users. */
   readonly recordings?: number | undefined;
 }
 

@@ -5,7 +5,7 @@ import { DAY_MS } from "../../../core/base/units.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import { PROVIDER_SESSION_MS_MAX, PROVIDERS_MAX } from "../../../core/limits.ts";
 import type { Change, ChangeContext } from "./changes.ts";
-import type { ProviderRules, ProviderSummary, Revocation, Users } from "./model.ts";
+import type { OidcState, ProviderRules, ProviderSummary, Revocation, Users } from "./model.ts";
 import { UsersError } from "./users-error.ts";
 
 export const REVOCATIONS_MAX = 1_000;
@@ -53,7 +53,7 @@ export function signInsUnderNewKeys({ oidc }: Users, { random, nowMs }: Omit<Cha
 /** Records a provider, and draws the salt if this is the first one. */
 export function recordProvider(summary: ProviderSummary): Change {
   return (before, { random }) => {
-    const oidc = before.oidc ?? { salt: random.hex(SALT_DIGITS), epoch: 0, revocations: [], providers: [] };
+    const oidc = before.oidc ?? newState(random);
     const providers = [...oidc.providers.filter(({ name }) => name !== summary.name), summary].slice(-2 * PROVIDERS_MAX);
     return { ...before, oidc: { ...oidc, providers, recordings: (oidc.recordings ?? 0) + 1 } };
   };
@@ -77,6 +77,27 @@ export function revokeSessions(name: string, forget = false): Change {
     const providers = oidc.providers.filter((one) => !forget || one.name !== provider);
     return { ...before, oidc: { ...oidc, epoch, providers, revocations: [...kept, { name, epoch, atMs: Math.floor(nowMs) }] } };
   };
+}
+
+/** Adds the revocations of a backup, so that the tokens which they refused stay refused. */
+export function restoreRevocations(saved: readonly Omit<Revocation, "epoch">[]): Change {
+  return (before, { random, nowMs }) => {
+    const oidc = before.oidc ?? newState(random);
+    const added = saved
+      .filter(({ name, atMs }) => !oidc.revocations.some((one) => one.name === name && one.atMs >= atMs))
+      .map(({ name, atMs }) => ({ name, epoch: 0, atMs: Math.min(atMs, Math.floor(nowMs)) }));
+    if (added.length === 0) return before;
+    // Only a subject's latest revocation counts, so it must also end the sessions that earlier ones have ended.
+    const revocations: Revocation[] = [];
+    for (const one of [...oidc.revocations, ...added].sort((a, b) => a.atMs - b.atMs))
+      revocations.push({ ...one, epoch: Math.max(one.epoch, revocations.at(-1)?.epoch ?? 0) });
+    // As a recording, this write leaves the store unused, so an interrupted restore still brings the users when it is repeated.
+    return { ...before, oidc: { ...oidc, revocations, recordings: (oidc.recordings ?? 0) + 1 } };
+  };
+}
+
+function newState(random: ChangeContext["random"]): OidcState {
+  return { salt: random.hex(SALT_DIGITS), epoch: 0, revocations: [], providers: [] };
 }
 
 /** The latest revocation of this subject or of its provider. */

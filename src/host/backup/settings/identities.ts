@@ -8,6 +8,7 @@ import { ENTRIES } from "../../../frontends/iam/users/encoding.ts";
 import { parseExportFile } from "../../../frontends/iam/users/export-file.ts";
 import { mergeUsers } from "../../../frontends/iam/users/merge.ts";
 import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
+import { restoreRevocations } from "../../../frontends/iam/users/sign-ins.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { statementsOf } from "./bucket-access.ts";
 import type { SavedKey, SavedSettings } from "./saved-settings.ts";
@@ -26,6 +27,9 @@ export function usersIn({ users }: SavedSettings): Users {
   return parseExportFile(Buffer.from(JSON.stringify(users ?? null)), undefined, 0).users;
 }
 
+const WithRevocations = v.object({
+  revocations: v.pipe(v.array(v.object({ name: v.string(), atMs: v.number() })), v.nonEmpty()),
+});
 const WithProviders = v.object({ providers: v.array(v.object(ENTRIES.provider)) });
 
 /** The providers through which somebody has signed in. They are configuration, so a restore only reports on them. */
@@ -80,9 +84,11 @@ export async function restoreIdentities(
 ): Promise<readonly string[]> {
   const keys = new S3Keys(client, runtime);
   for (const { accessKey, secretKey, ...rights } of plan.keys) await keys.create(rights, { accessKey, secretKey });
+  const users = new UserAdministration(client, runtime, by);
+  if (v.is(WithRevocations, saved.users)) await users.change(restoreRevocations(saved.users.revocations));
   if (!Object.values(plan.added).some(Boolean)) return [];
   const file = Buffer.from(JSON.stringify(saved.users));
-  const { leftOut } = await new UserAdministration(client, runtime, by).import(file, { partial: true });
+  const { leftOut } = await users.import(file, { partial: true });
   return leftOut.filter((one) => !plan.leftOut.includes(one));
 }
 

@@ -64,7 +64,10 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
     rootKeys: valid.filter((key) => kindOf(key) === "root").map(({ name, accessKey }) => ({ name, accessKey })),
     keys,
     // The salt of the providers' sessions is left out, so a backup cannot be used to forge or revive one.
-    users: { ...JSON.parse(new TextDecoder().decode(exportFile(users))), ...(users.oidc && { providers: users.oidc.providers }) },
+    users: {
+      ...JSON.parse(new TextDecoder().decode(exportFile(users))),
+      ...(users.oidc && { providers: users.oidc.providers, revocations: users.oidc.revocations }),
+    },
     buckets: buckets.sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
   return { settings, warnings };

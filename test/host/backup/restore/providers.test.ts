@@ -126,3 +126,28 @@ test.if(LONG)("a store with a provider does not get the saved users by default o
   await used.users.removePolicy("gone");
   expect((await used.restore(await store.save())).warnings).toContain("--users restores them");
 });
+
+test.if(LONG)(
+  "a token that was revoked before the backup stays refused, and so do sessions that the target revoked",
+  async () => {
+    using provider = new TestProvider();
+    await using old = await startStore({ providers: [provider.config()] });
+    await using fresh = await startStore({ providers: [provider.config()] });
+    const signIn = ({ s3: { gateway } }: Store, token: string) => webIdentity(gateway, { WebIdentityToken: token });
+    const token = await provider.token({ sub: "anna" });
+    await signIn(old, token);
+    const session = await signIn(fresh, token);
+    await fresh.users.revokeSessions("sso");
+    await old.users.revokeSessions("sso=anna");
+    const source = await old.save();
+    for (const _ of ["first", "again"]) await fresh.restore(source, { users: true });
+    expect((await readUsers(fresh.client, runtime)).oidc.revocations.map(({ name }) => name)).toEqual(["sso", "sso=anna"]);
+    expect(await (await send(session, "GET", "")).text()).toContain("revoked");
+
+    await using empty = await startStore({ providers: [provider.config()] });
+    await empty.restore(source);
+    const body = new URLSearchParams({ Action: "AssumeRoleWithWebIdentity", WebIdentityToken: token });
+    expect(await (await fetch(empty.s3.gateway.endpoint, { method: "POST", body })).text()).toContain("were revoked");
+    expect((await send(await signIn(empty, await provider.token({ sub: "ben" })), "GET", "")).status).toBe(200);
+  },
+);
