@@ -32,6 +32,7 @@ beforeAll(async () => {
     provider.config({ name: "fixed", redirectUri: "https://console.example.com/oauth_callback", scopes: ["groups"] }),
     provider.config({ name: "down", configUrl: `${provider.url}/missing` }),
     moved.config({ name: "moved", isFromMinio: true }),
+    moved.config({ name: "scoped", policyClaim: "minio" }),
     provider.config({ name: "pods", hasButton: false }),
   ]);
   await served.buckets.create("home", "test");
@@ -126,6 +127,10 @@ test("a provider from MinIO's variables is asked for the scopes that it advertis
   expect((await served.visit("moved")).asked.get("scope")).toBe("openid minio");
 });
 
+test("a provider is asked for the scope that is named like the claim with the policies", async () => {
+  expect((await served.visit("scoped")).asked.get("scope")).toBe("openid minio");
+});
+
 test("the client's secret goes into the form if the provider refuses it in the header", async () => {
   const refusals = [Response.json({ error: "invalid_client" }, { status: 401 })];
   provider.intercept = (path) => (path === "/token" ? refusals.pop() : undefined);
@@ -137,7 +142,7 @@ test("a provider that is down keeps its button, gets a bounded number of calls, 
   const stranger = new Visitor(served.link);
   await expect(served.visit("down")).rejects.toThrow("cannot be used");
   const buttons = JSON.parse((await stranger.call("GET sign-in-providers")).text);
-  expect(buttons.map(({ displayName }) => displayName)).toEqual(["Company", "fixed", "down", "moved"]);
+  expect(buttons.map(({ displayName }) => displayName)).toEqual(["Company", "fixed", "down", "moved", "scoped"]);
   provider.intercept = (path) => (path === "/token" ? new Response("nonsense") : undefined);
   const from = { "x-forwarded-for": "192.0.2.7" };
   const codes: string[] = [];

@@ -123,9 +123,14 @@ function ownCallback(text: string | null, origin: string | null): string {
 }
 
 /** By default, MinIO asks for all scopes of the provider, and one of them may bring the claim with the policies. */
-function scopesOf({ scopes, isFromMinio }: ProviderConfig, supported: readonly string[] = USUAL_SCOPES): readonly string[] {
+function scopesOf(
+  { scopes, isFromMinio, policyClaim, grants }: ProviderConfig,
+  supported: readonly string[] = USUAL_SCOPES,
+): readonly string[] {
   if (scopes.length > 0) return scopes;
-  return supported.filter((scope) => (isFromMinio ? !NEEDLESS_SCOPES.includes(scope) : USUAL_SCOPES.includes(scope)));
+  // Providers commonly send a claim such as `groups` only for the scope of the same name.
+  const wanted = [...USUAL_SCOPES, policyClaim, ...grants.map(({ claim }) => claim)];
+  return supported.filter((scope) => (isFromMinio ? !NEEDLESS_SCOPES.includes(scope) : wanted.includes(scope)));
 }
 
 async function urlOf(

@@ -6,12 +6,13 @@ import { createReadStream } from "node:fs";
 import * as v from "valibot";
 import { messageOf } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
+import { decodeText } from "../../../core/base/saved-file.ts";
 import { DAY_MS, isLoopback } from "../../../core/base/units.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { gathered } from "../../s3-protocol/piece-reader.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import type { ProviderConfig, TokenClaims } from "./config.ts";
+import { DISCOVERY_PATH, type ProviderConfig, type TokenClaims } from "./config.ts";
 import {
   checkClaims,
   decodeToken,
@@ -30,6 +31,7 @@ const KEYS_USABLE_MS = DAY_MS;
 const REFETCH_MS = 30_000;
 /** Without keys, nobody can sign in, so the next attempt comes sooner. */
 const RETRY_MS = 2_000;
+const USER_INFO = "UserInfo endpoint";
 const PLAIN_HTTP = "an OpenID Connect provider uses plain HTTP, so whoever can alter that traffic can sign in as anybody";
 
 const WebUrl = v.pipe(v.string(), v.url(), v.regex(/^https?:\/\//));
@@ -111,7 +113,7 @@ export class Provider {
 
   /**
    * Fetches a JSON object, within limits of time and size. `what` names the endpoint in errors, as in "token endpoint".
-   * @throws S3Error IDPCommunicationError
+   * @throws S3Error IDPCommunicationError; InvalidIdentityToken: the UserInfo endpoint refuses the token
    */
   async call(what: string, url: string, request: Pick<RequestInit, "method" | "headers" | "body"> = {}): Promise<TokenClaims> {
     const late = new AbortController();
@@ -129,6 +131,10 @@ export class Provider {
     }
     const object = typeof json === "object" && json !== null && !Array.isArray(json) ? (json as TokenClaims) : undefined;
     const code = object?.error === undefined ? "" : ` and the error ${shown(object.error, 40)}`;
+    if (what === USER_INFO && answer.status === 401)
+      throw invalidToken(
+        `The ${what} refused the token with status 401${code}. It needs a valid access token, which programs send as WebIdentityAccessToken.`,
+      );
     if (!answer.ok) throw this.#unusable(`its ${what} answered with status ${answer.status}${code}`);
     if (object === undefined) throw this.#unusable(`its ${what} did not answer with a JSON object`);
     return object;
@@ -138,7 +144,7 @@ export class Provider {
     if (url === undefined) throw this.#unusable("it has no UserInfo endpoint");
     // Otherwise `fetch` would quote the token in its error.
     if (!/^[!-~]+$/.test(accessToken)) throw invalidToken("The access token must consist of printable ASCII characters.");
-    return await this.call("UserInfo endpoint", url, { headers: { authorization: `Bearer ${accessToken}` } });
+    return await this.call(USER_INFO, url, { headers: { authorization: `Bearer ${accessToken}` } });
   }
 
   /** Fetches the document and the keys again if they are older than `ageMs`, unless that has just been tried. */
@@ -179,7 +185,8 @@ export class Provider {
     const { configUrl = "", issuer, keysFile } = this.config;
     if (issuer !== undefined && keysFile !== undefined)
       return { discovery: { issuer }, keySet: await jsonIn(createReadStream(keysFile)) };
-    const parsed = v.safeParse(Document, await this.call("discovery URL", configUrl));
+    const what = configUrl.includes(DISCOVERY_PATH) ? "discovery URL" : `discovery URL, which lacks the usual ${DISCOVERY_PATH},`;
+    const parsed = v.safeParse(Document, await this.call(what, configUrl));
     if (!parsed.success) throw this.#unusable(`its discovery document has no valid ${v.getDotPath(parsed.issues[0])}`);
     const { output } = parsed;
     const isExposed = [configUrl, output.jwks_uri, output.token_endpoint, output.userinfo_endpoint].some(isPlainHttp);
@@ -197,5 +204,5 @@ function isPlainHttp(url: string | undefined): boolean {
 }
 
 async function jsonIn(pieces: AsyncIterable<Uint8Array>): Promise<unknown> {
-  return parseJson((await gathered(pieces, ANSWER_BYTES_MAX)).toString());
+  return parseJson(decodeText(await gathered(pieces, ANSWER_BYTES_MAX)));
 }

@@ -263,13 +263,17 @@ function requireFits(kind: keyof typeof BYTES_MAX, text: string, { policies, cla
   throw new S3Error("AccessDenied", `${size} ${content} Have the provider send fewer values.`);
 }
 
-function noPolicy({ name, policyClaim, grants }: ProviderConfig, selected: readonly string[], claims: VerifiedClaims): S3Error {
+function noPolicy(config: ProviderConfig, selected: readonly string[], claims: VerifiedClaims): S3Error {
+  const { name, policyClaim, grants, hasButton, usesUserInfo } = config;
   const reasons = [
-    ...(policyClaim === undefined ? [] : [`its claim ${shown(policyClaim)} is missing or empty`]),
+    ...(policyClaim === undefined ? [] : [`its claim ${shown(policyClaim)} is missing, empty, or not a name or a list of names`]),
     ...(grants.length === 0 ? [] : [`it matches no grant of the provider ${name}`]),
   ];
   const why = selected.length > 0 ? `none of the policies ${shown(selected)} exists` : reasons.join(", and ");
-  return new S3Error("AccessDenied", `The token selects no policy: ${why}. ${describeClaims(claims)}`);
+  const settings = usesUserInfo ? "other scopes" : "other scopes, or with claim-userinfo";
+  const mayBeWithheld = hasButton && selected.length === 0 && policyClaim !== undefined && !Object.hasOwn(claims, policyClaim);
+  const advice = mayBeWithheld ? ` The provider may send that claim only with ${settings}.` : "";
+  return new S3Error("AccessDenied", `The token selects no policy: ${why}.${advice} ${describeClaims(claims)}`);
 }
 
 function notValid(): S3Error {

@@ -51,7 +51,8 @@ async function providerFor(all: readonly Provider[], arn: string, claims: TokenC
   const usualUrl = typeof claims.iss === "string" ? discoveryUrlOf(claims.iss) : "";
   const isIssuer = ({ issuer, config }: Provider): boolean =>
     issuer === undefined ? config.configUrl === usualUrl : issuer === claims.iss;
-  const asked = ofAudience.some(isIssuer) ? [] : await Promise.allSettled(ofAudience.map((one) => one.discovery()));
+  const unknown = ofAudience.filter(({ issuer }) => issuer === undefined);
+  const asked = ofAudience.some(isIssuer) ? [] : await Promise.allSettled(unknown.map((one) => one.discovery()));
   const matching = ofAudience.filter(isIssuer);
   if (matching[0] !== undefined && matching.length === 1) return matching[0];
   if (matching.length > 1)

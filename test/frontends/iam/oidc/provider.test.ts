@@ -190,3 +190,24 @@ test.each([
   expect(await check()).toBe("valid");
   expect(warnings).toEqual(Array(count).fill(expect.stringContaining("plain HTTP")));
 });
+
+test.each(["utf8", "utf16le"] as const)("a file of keys may be in %s with a byte order mark", async (encoding) => {
+  using remote = new TestProvider();
+  const keysFile = join(newDir(), "jwks.json");
+  writeFileSync(keysFile, `\ufeff${JSON.stringify(await remote.keySet())}\r\n`, encoding);
+  expect(await scene(remote, { configUrl: undefined, issuer: remote.issuer, keysFile }).check()).toBe("valid");
+});
+
+test("if the issuer is given as the discovery URL, the error names the usual path", async () => {
+  using remote = new TestProvider();
+  expect(await scene(remote, { configUrl: remote.url }).check()).toContain(`lacks the usual ${DISCOVERY_PATH}`);
+});
+
+test.each([
+  [401, /^InvalidIdentityToken.*WebIdentityAccessToken/],
+  [503, /^IDPCommunicationError/],
+])("if the UserInfo endpoint refuses with %d, the answer is %p", async (status, answer) => {
+  using remote = new TestProvider();
+  remote.intercept = (path) => (path === "/userinfo" ? new Response(null, { status }) : undefined);
+  expect(await scene(remote, { usesUserInfo: true }).check()).toMatch(answer);
+});

@@ -6,6 +6,7 @@ import { isManager, mayManageOwnServiceAccounts } from "../../../../src/frontend
 import { roleArnOf } from "../../../../src/frontends/iam/oidc/config.ts";
 import { providerReports } from "../../../../src/frontends/iam/oidc/provider-reports.ts";
 import { SingleSignOn } from "../../../../src/frontends/iam/oidc/single-sign-on.ts";
+import { assumeRoleWithWebIdentity } from "../../../../src/frontends/iam/oidc/web-identity.ts";
 import { addUser, putPolicy, removePolicy } from "../../../../src/frontends/iam/users/changes.ts";
 import { isFromMinio } from "../../../../src/frontends/iam/users/model.ts";
 import { REVOCATIONS_MAX, revokedName, revokeSessions } from "../../../../src/frontends/iam/users/sign-ins.ts";
@@ -62,6 +63,23 @@ test("a token without a policy gets no session and stores nothing, and a provide
   expect([(await world.callers.users()).users.oidc, down.requests]).toEqual([undefined, []]);
   const sessions = await Promise.all(["typo, readwrite", ["typo", "readwrite"]].map((policy) => assume({ policy })));
   for (const session of sessions) expect(await put(session)).toBe("ok");
+});
+
+test("the refusal of a missing claim says where to look, and that of an object does not", async () => {
+  expect(await outcome({ policy: undefined })).toContain("other scopes, or with claim-userinfo");
+  expect(await outcome({ policy: { readonly: {} } })).toContain("not a name or a list of names. It has");
+});
+
+test("a provider that is down is not blamed for the token of another issuer", async () => {
+  const sso = new SingleSignOn(
+    [remote.config(), down.config({ name: "down", issuer: "known" })],
+    undefined,
+    realRuntime("quiet"),
+  );
+  const parameters = new Map([["WebIdentityToken", await remote.token({ iss: "typo" })]]);
+  expect(await assumeRoleWithWebIdentity(sso, parameters, Date.now(), undefined).catch(String)).toContain(
+    "issuer must be one of",
+  );
 });
 
 test("a known role selects its provider, and otherwise issuer and audience must select exactly one", async () => {
