@@ -118,6 +118,7 @@ export class Operations {
       meter?.at(returnMs).put(returnMs - sinceMs, node, bytes?.byteLength ?? 0, kind);
       this.#heard(path, version);
       this.#observe(client, kind, callMs, returnMs, { ...change, node, version });
+      if (bytes !== undefined && this.#target.releasesContents) this.#values.reuse(bytes);
       return true;
     } catch (error) {
       const failure = failedChange(error);
@@ -157,6 +158,12 @@ export class Operations {
   async #get(client: number, path: Path, sinceMs: number, meter: Meter | undefined): Promise<boolean> {
     const callMs = this.#runtime.clock.monotonicMs();
     try {
+      if (this.#observer === undefined && this.#target.download !== undefined) {
+        const { node, sizeBytes } = await this.#target.download(path);
+        const returnMs = this.#runtime.clock.monotonicMs();
+        meter?.at(returnMs).get(returnMs - sinceMs, node, sizeBytes);
+        return true;
+      }
       const { version, node, bytes } = await this.#target.get(path);
       const returnMs = this.#runtime.clock.monotonicMs();
       meter?.at(returnMs).get(returnMs - sinceMs, node, bytes.byteLength);

@@ -5,18 +5,21 @@ import { brokenListing, parseObjectsPage } from "../../frontends/s3/import/listi
 import type { Precondition } from "../check/history.ts";
 import { failureOfResponse, type RemoteService } from "../s3/remote-service.ts";
 import { documentOf, type S3Request, type S3Response, s3CodeOf } from "../s3/service.ts";
-import type { BenchTarget, Changed, S3Description } from "./target.ts";
+import type { BenchTarget, Changed, Downloaded, S3Description } from "./target.ts";
 
 /** A listing of the largest run has this many pages of 100 keys. */
 const PAGES_MAX = 100_000;
 
 export class S3Target implements BenchTarget {
+  readonly releasesContents = true;
   readonly #service: RemoteService;
+  readonly #unsignedPayload: boolean;
   /** The latest ETag that was seen for each key. S3 has no version numbers, so a replace requires this ETag. */
   readonly #etags = new Map<Path, string | undefined>();
   #turn = 0;
 
-  constructor(service: RemoteService) {
+  constructor(service: RemoteService, { unsignedPayload }: { readonly unsignedPayload: boolean }) {
+    this.#unsignedPayload = unsignedPayload;
     this.#service = service;
   }
 
@@ -27,7 +30,7 @@ export class S3Target implements BenchTarget {
 
   async put(key: Path, body: Uint8Array, precondition?: Precondition): Promise<Changed> {
     const headers = precondition && (await this.#conditionOf(key, precondition));
-    const { node } = await this.#send({ method: "PUT", key, headers, body });
+    const { node } = await this.#send({ method: "PUT", key, headers, body, unsignedPayload: this.#unsignedPayload });
     return { version: null, node };
   }
 
@@ -43,6 +46,15 @@ export class S3Target implements BenchTarget {
   async get(key: Path): ReturnType<BenchTarget["get"]> {
     const { node, body } = await this.#send({ method: "GET", key });
     return { version: null, node, bytes: body };
+  }
+
+  async download(key: Path): Promise<Downloaded> {
+    let sizeBytes = 0;
+    const onDiscarded = (pieceBytes: number): void => {
+      sizeBytes += pieceBytes;
+    };
+    const { node } = await this.#send({ method: "GET", key, onDiscarded });
+    return { node, sizeBytes };
   }
 
   /** A listing of everything covers only the run's prefix. */

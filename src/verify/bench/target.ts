@@ -13,6 +13,11 @@ export interface Changed {
   readonly node: string;
 }
 
+export interface Downloaded {
+  readonly node: string;
+  readonly sizeBytes: number;
+}
+
 export interface BenchTarget {
   /** Changes resolve when they are acknowledged. A refused one rejects with ALREADY_EXISTS, VERSION_DIFFERS or NOT_FOUND. */
   put(path: Path, bytes: Uint8Array, precondition?: Precondition): Promise<Changed>;
@@ -21,6 +26,10 @@ export interface BenchTarget {
   restore(path: Path, version: number): Promise<Changed>;
   /** A strong read of the current version. `node` sent the bytes. */
   get(path: Path): Promise<{ readonly version: number | null; readonly node: string; readonly bytes: Uint8Array }>;
+  /** Like `get`, but only counts the bytes, which costs the client less. It is used if nobody looks at the content. */
+  download?(path: Path): Promise<Downloaded>;
+  /** True if the bytes of a put may be overwritten once it has succeeded. The library may still be sending them to a replica. */
+  readonly releasesContents?: boolean;
   /**
    * Passes all files under a directory to `each`, or only those that one node holds. Resolves with false if some may be missing.
    */

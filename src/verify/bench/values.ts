@@ -1,5 +1,5 @@
 /**
- * Generates contents that are all different, at the cost of a copy. Each block of 4 KiB names the run and the put that wrote it.
+ * Generates contents that are all different and cannot be compressed. Each block of 4 KiB names the put that wrote it.
  * The size of the content follows from the put's number. So a reader can tell whether it has the complete content of one put,
  * without asking who wrote or stored it. This also works between the processes of a run.
  */
@@ -26,15 +26,15 @@ export class Values {
   /** A random number of the run. The size of a content depends on it and on the put's number. */
   readonly #salt: number;
   readonly #step: number;
+  /** Contents that are no longer in use. There are at most as many as there were puts in flight. */
+  readonly #spare: Uint8Array[] = [];
   #counter: number;
 
   /** `block` comes from contentBlock. `share` selects the puts of this process. */
   constructor(sizes: Sizes, block: string, share: Share = ALL) {
     const bytes = Buffer.from(block, "hex");
     this.#sizes = sizes;
-    this.#template = Buffer.alloc(maxBytesOf(sizes));
-    for (let at = 0; at < this.#template.byteLength; at += BLOCK_BYTES)
-      this.#template.set(bytes.subarray(0, Math.min(BLOCK_BYTES, this.#template.byteLength - at)), at);
+    this.#template = templateOf(bytes, maxBytesOf(sizes));
     this.#salt = bytes.readInt32LE(0);
     this.#counter = share.index;
     this.#step = share.of;
@@ -44,11 +44,16 @@ export class Values {
   next(): Uint8Array {
     const counter = this.#counter;
     this.#counter += this.#step;
-    const bytes = new Uint8Array(this.#template.subarray(0, this.#sizeOf(counter)));
+    const bytes = this.#spare.pop() ?? new Uint8Array(this.#template.subarray(0, this.#sizeOf(counter)));
     for (let at = 0; at < bytes.byteLength; at += BLOCK_BYTES) {
       for (let byte = 0; byte < COUNTER_BYTES && at + byte < bytes.byteLength; byte++) bytes[at + byte] = counter >>> (8 * byte);
     }
     return bytes;
+  }
+
+  /** Takes back a result of `next`, whose memory a later content may then use without a copy. */
+  reuse(bytes: Uint8Array): void {
+    if (this.#sizes.kind === "fixed") this.#spare.push(bytes);
   }
 
   /**
@@ -77,6 +82,16 @@ export class Values {
   #sizeOf(counter: number): number {
     return this.#sizes.kind === "fixed" ? this.#sizes.bytes : sizeAt(this.#sizes, unitOf(counter ^ this.#salt));
   }
+}
+
+/** Continues the run's block with bytes that follow from it and do not repeat, because some stores compress. */
+function templateOf(block: Buffer, sizeBytes: number): Buffer {
+  const words = new Uint32Array(Math.ceil(sizeBytes / 4));
+  const seed = block.readInt32LE(COUNTER_BYTES);
+  for (let index = 0; index < words.length; index++) words[index] = unitOf(index ^ seed) * 2 ** 32;
+  const template = Buffer.from(words.buffer, 0, sizeBytes);
+  block.copy(template);
+  return template;
 }
 
 function counterOf(content: Uint8Array): number {

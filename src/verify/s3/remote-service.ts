@@ -50,7 +50,7 @@ export class RemoteService implements S3Service {
     this.#connections = options.endpoints.map((endpoint) => new Connection({ ...options, endpoint }));
   }
 
-  async send(endpoint: number, { method, key, query = {}, headers, body }: S3Request): Promise<S3Response> {
+  async send(endpoint: number, { method, key, query = {}, ...rest }: S3Request): Promise<S3Response> {
     const connection = this.#connections[endpoint];
     assert(connection !== undefined, "the endpoint exists");
     assert(key === "" ? method === "GET" : key.startsWith(this.prefix), "a run touches only its own prefix");
@@ -59,7 +59,7 @@ export class RemoteService implements S3Service {
     const parameters = Object.entries(query).map(([name, value]) => `${name}=${uriEncoded(value)}`);
     const name = uriEncoded(key === "" ? this.bucket : `${this.bucket}/${key}`, "/");
     const path = parameters.length === 0 ? `/${name}` : `/${name}?${parameters.join("&")}`;
-    return await connection.exchange({ method, path, headers, body }, this.#options.timeoutMs);
+    return await connection.exchange({ method, path, ...rest }, this.#options.timeoutMs);
   }
 
   /** Like `send`, for a request that does no harm if it arrives twice. */

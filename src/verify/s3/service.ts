@@ -9,6 +9,10 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  /** Leaves the body out of the signature. */
+  readonly unsignedPayload?: boolean;
+  /** With this, the body of a response with the status 200 is discarded. It is called with the size of each piece. */
+  readonly onDiscarded?: (sizeBytes: number) => void;
 }
 
 export interface S3Response {

@@ -1,10 +1,12 @@
 import { afterEach, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
+import { S3Target } from "../../../src/verify/bench/s3-target.ts";
 import { RemoteService } from "../../../src/verify/s3/remote-service.ts";
 
 let server: Server;
@@ -58,6 +60,31 @@ test("a timeout is an unknown outcome, and a refused connection is a definite fa
   expect(await service.send(0, { method: "DELETE", key: "p/a" }).catch(codeOf)).toBe("OUTCOME_UNKNOWN");
   server.close();
   expect(await service.send(0, { method: "DELETE", key: "p/a" }).catch(codeOf)).toBe("NODE_UNREACHABLE");
+});
+
+test.each([false, true])("a large object is sent, counted and read whole (unsigned: %p)", async (unsignedPayload) => {
+  const content = randomBytes(3 * 2 ** 20 + 5);
+  let stored: Buffer;
+  let hash: unknown;
+  server = createHttpServer(async (request, response) => {
+    if (request.method === "GET") return void response.end(stored);
+    hash = request.headers["x-amz-content-sha256"];
+    stored = Buffer.concat(await request.toArray());
+    response.end();
+  });
+  const target = new S3Target(await connect(), { unsignedPayload });
+  await target.put("p/a", content);
+  expect(hash).toBe(unsignedPayload ? "UNSIGNED-PAYLOAD" : Bun.SHA256.hash(content, "hex"));
+  expect((await target.download("p/a")).sizeBytes).toBe(content.length);
+  expect(content.equals((await target.get("p/a")).bytes)).toBe(true);
+});
+
+test.each([
+  ["200 OK\r\nContent-Length: 9\r\n\r\nok", "NODE_SILENT"],
+  ["404 Not Found\r\nContent-Length: 0\r\n\r\n", "NOT_FOUND"],
+])("a download that is answered with %j fails", async (answer, code) => {
+  server = createServer((socket) => socket.on("error", () => {}).once("data", () => socket.end(`HTTP/1.1 ${answer}`)));
+  expect(await new S3Target(await connect(), { unsignedPayload: false }).download("p/a").catch(codeOf)).toBe(code);
 });
 
 test("nothing is sent for a key outside the prefix", async () => {

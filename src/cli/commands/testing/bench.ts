@@ -114,6 +114,9 @@ export class BenchCommand extends ClientCommand {
     description: "URL[,…] with --s3 s3://BUCKET: the endpoints of the service, which share the requests",
   });
   readonly profile = Option.String("--profile", { description: "NAME with --s3: the profile in ~/.aws that has the keys" });
+  readonly unsignedPayload = Option.Boolean("--unsigned-payload", false, {
+    description: "with --s3: send no SHA-256 of the content, which saves CPU time in the client and the service",
+  });
   readonly mix = Option.String("--mix", {
     description: `MIX workload: read-heavy, write-heavy, balanced or state-query (default: ${PLAN_DEFAULTS.mix})`,
   });
@@ -166,7 +169,8 @@ export class BenchCommand extends ClientCommand {
     if (this.compare) return await this.#compare(output);
     if (this.a !== undefined) throw new QdfsError("BAD_USAGE", "bench takes files only with --compare");
     const { s3 } = this;
-    if (s3 === undefined) refuse({ "endpoint-url": this.endpointUrl, profile: this.profile }, "needs --s3");
+    if (s3 === undefined)
+      refuse({ "endpoint-url": this.endpointUrl, profile: this.profile, "unsigned-payload": this.unsignedPayload }, "needs --s3");
     else refuse({ supernode: this.supernode, cluster: this.cluster, wait: this.wait }, "cannot be combined with --s3");
     if (s3 !== undefined && this.check) return await this.#checkS3(s3, output);
     const plan = planOf({ ...this, history: this.history !== undefined });
@@ -182,18 +186,24 @@ export class BenchCommand extends ClientCommand {
   }
 
   async #measureS3(s3: string, plan: BenchPlan, output: Output): Promise<Exit> {
-    const { trace, history, histogram, html, profile, timeout } = this;
+    const { trace, history, histogram, html, profile, timeout, unsignedPayload } = this;
     refuse({ history }, "needs --check when it is used with --s3");
     if (hasAny(plan.mix, ["restore"])) throw new QdfsError("BAD_USAGE", "S3 has no restore; remove it from --operations");
     const service = await openService(s3, this);
-    const args = asFlags({ s3: `s3://${service.bucket}`, endpointUrl: service.endpoints.join(","), profile, timeout });
+    const args = asFlags({
+      s3: `s3://${service.bucket}`,
+      endpointUrl: service.endpoints.join(","),
+      profile,
+      timeout,
+      unsignedPayload,
+    });
     const options = { files: { history, histogram, html }, trace, args };
     // Other processes may have written the files, so the plan says which keys belong to the run.
     const isOwn = (key: string) => isPathOf(service.prefix.slice(0, -1), plan, key);
     return await inOwnPrefix(
       service,
       output,
-      (stopped) => measure(new S3Target(service), plan, output, { ...options, stopped }),
+      (stopped) => measure(new S3Target(service, this), plan, output, { ...options, stopped }),
       isOwn,
     );
   }
@@ -201,7 +211,19 @@ export class BenchCommand extends ClientCommand {
   async #checkS3(s3: string, output: Output): Promise<Exit> {
     const { mix, only, operations, procs, keys, rate, trace, histogram, html, history } = this;
     const pacing = { "in-flight": this.inFlight, "warm-up": this.warmUp, "until-stable": this.untilStable };
-    const unused = { mix, only, operations, procs, keys, rate, trace, histogram, html, ...pacing };
+    const unused = {
+      mix,
+      only,
+      operations,
+      procs,
+      keys,
+      rate,
+      trace,
+      histogram,
+      html,
+      ...pacing,
+      "unsigned-payload": this.unsignedPayload,
+    };
     refuse(unused, "cannot be combined with --s3 --check, which has its own load and measures no speed");
     const { clients, duration, files = S3_CHECK_DEFAULTS.files, size = S3_CHECK_DEFAULTS.size } = this;
     parseCount(files, "--files", 1, CONTENDED_KEYS_MAX);
@@ -217,7 +239,7 @@ export class BenchCommand extends ClientCommand {
     if (this.s3 === undefined)
       return await this.withClient((client) => serveParent(parent, benchTargetOf(client), runtime, output));
     const { job } = await parent.job;
-    return await serveParent(parent, new S3Target(await openService(this.s3, this, `${job.directory}/`)), runtime, output);
+    return await serveParent(parent, new S3Target(await openService(this.s3, this, `${job.directory}/`), this), runtime, output);
   }
 
   async #compare(output: Output): Promise<Exit> {

@@ -7,12 +7,14 @@ import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { finished } from "node:stream/promises";
 import { sign } from "aws4";
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { type RetryPolicy, retry } from "../../../core/base/concurrency/retry.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, type Details, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { ORIGINS } from "../../s3-protocol/attributes.ts";
 import { parseXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -41,6 +43,10 @@ interface WholeRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: Uint8Array | undefined;
+  /** Leaves the body out of the signature, which saves hashing it. */
+  readonly unsignedPayload?: boolean;
+  /** With this, the body of a response with the status 200 is discarded. It is called with the size of each piece. */
+  readonly onDiscarded?: (sizeBytes: number) => void;
 }
 
 interface WholeResponse {
@@ -61,6 +67,7 @@ const GIVEN_UP_MAX = 16;
 const SILENT_MS_MAX = 2 * 60_000;
 /** The limit of a response that is read whole. It is above the largest object of a benchmark. */
 const RESPONSE_BYTES_MAX = 128 * 1024 * 1024;
+const SLICE_BYTES = 1024 * 1024;
 const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
 
 const CODES: Readonly<Record<number, ErrorCode>> = { 401: "NOT_ALLOWED", 403: "NOT_ALLOWED", 404: "NOT_FOUND" };
@@ -173,12 +180,15 @@ export class Connection {
     const read = async (answer: IncomingMessage): Promise<WholeResponse> => ({
       status: answer.statusCode ?? 0,
       headers: Object.fromEntries(Object.entries(answer.headers).map(([name, value]) => [name, String(value)])),
-      body: await gathered(whole.method === "HEAD" ? answer : this.piecesOf(answer), RESPONSE_BYTES_MAX),
+      body:
+        whole.onDiscarded !== undefined && answer.statusCode === 200
+          ? await discard(answer, whole.onDiscarded)
+          : await gathered(whole.method === "HEAD" ? answer : this.piecesOf(answer), RESPONSE_BYTES_MAX),
     });
     const request = this.#open(whole);
     const cancel = runtime.timers.after(timeoutMs, () => reject(new Error(`timeout after ${timeoutMs / 1000} s`)));
     request.on("response", (answer) => read(answer).then(resolve, reject)).on("error", reject);
-    request.end(whole.body);
+    sendBody(request, whole.body);
     try {
       return await promise;
     } catch (error) {
@@ -234,11 +244,12 @@ export class Connection {
   }
 
   /** Signs a request and opens it. The caller sends the body. */
-  #open({ method, path, headers, body }: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
+  #open(whole: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
+    const { method, path, headers, body, unsignedPayload } = whole;
     const { endpoint, accessKey, secretKey, sessionToken, region } = this.#options;
     const content = body && {
       "Content-Length": String(body.byteLength),
-      "X-Amz-Content-Sha256": createHash("sha256").update(body).digest("hex"),
+      "X-Amz-Content-Sha256": unsignedPayload ? "UNSIGNED-PAYLOAD" : createHash("sha256").update(body).digest("hex"),
     };
     const signed = sign(
       { host: endpoint.host, path, method, service: "s3", region, headers: { ...headers, ...content } },
@@ -278,6 +289,26 @@ export class Connection {
     const why = `${endpoint.origin} has sent nothing for ${SILENT_MS_MAX / 60_000} minutes`;
     return runtime.timers.after(SILENT_MS_MAX, () => connection.destroy(new TransientError("NODE_SILENT", why)));
   }
+}
+
+/** Writes one slice after the other, because the runtime copies whatever the socket does not take at once. */
+function sendBody(request: ClientRequest, body: Uint8Array | undefined): void {
+  if (body === undefined || body.length <= SLICE_BYTES) request.end(body);
+  else request.write(body.subarray(0, SLICE_BYTES), (error) => error || sendBody(request, body.subarray(SLICE_BYTES)));
+}
+
+/**
+ * Resolves with no bytes, and rejects if the body is cut off. Freeing each piece, and the socket's bytes from which the parser
+ * has copied it, halves the CPU time.
+ */
+async function discard(answer: IncomingMessage, onDiscarded: (sizeBytes: number) => void): Promise<Buffer> {
+  const socket = answer.socket.on("data", freeBytes);
+  answer.on("data", (piece: Buffer) => {
+    onDiscarded(piece.length);
+    freeBytes(piece);
+  });
+  await finished(answer).finally(() => socket.off("data", freeBytes));
+  return Buffer.alloc(0);
 }
 
 /** The error for a response that refuses a request. `what` begins its message. */
