@@ -59,10 +59,8 @@ test("every file and script that a document names exists", () => {
 });
 
 test("no document keeps a diary", () => {
-  // Tools write these. test/tools/bench.test.ts checks what `npm run bench` writes, and flags have dates as examples.
-  const written = DOCUMENTS.filter(
-    (document) => !["docs/reference/performance.md", "docs/reference/commands.md"].includes(document),
-  );
+  // The descriptions of flags have dates as examples.
+  const written = DOCUMENTS.filter((document) => document !== "docs/reference/commands.md");
   expect(written.flatMap((document) => diaryIn(read(document)).map((sign) => `${document}: ${sign}`))).toEqual([]);
 });
 

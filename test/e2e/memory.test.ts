@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { measureMemory } from "../../src/tools/bench/memory-load.ts";
+import { measureMemory } from "../../src/tools/bench/sections/memory.ts";
 import { eventually } from "../../src/tools/bench/store.ts";
 import { startOneServer } from "../../src/tools/bench/stores/qdfs.ts";
 import { BINARY } from "../../src/tools/repository.ts";

@@ -10,21 +10,20 @@ import { type Client, connect } from "../../client/connect.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { Exit, messageOf } from "../../core/base/errors.ts";
 import { formatCount, formatFiles, formatSize, parseCount, parseSize } from "../../core/base/units.ts";
-import { VERSION } from "../../core/base/version.ts";
 import { freePort } from "../free-port.ts";
-import { markdownTable } from "../markdown.ts";
+import { type Block, joinBlocks, markdownTable } from "../markdown.ts";
 import { BINARY } from "../repository.ts";
 import { runCommand } from "../run-command.ts";
 import { timed } from "../show.ts";
-import { describeMachine, diskBytes, evictFromCache, flushFileSystem, processorMs, readBytes, writtenBytes } from "./machine.ts";
-import { executableOf, versionOf } from "./programs.ts";
+import { diskBytes, evictFromCache, flushFileSystem, processorMs, readBytes, writtenBytes } from "./machine.ts";
+import { captionOf, publish } from "./page.ts";
+import { executableOf, RESTIC } from "./programs.ts";
 import { inScratch, type Scratch } from "./scratch.ts";
 import { eventually, type Program, type Setup } from "./store.ts";
 import { startOneServer } from "./stores/qdfs.ts";
 
-const USAGE = `usage: npm run bench:backup -- [--mixed 2GiB] [--objects 1000000] [--object-size 1KiB] [--without-restic]
-A value of 0 for --mixed or --objects skips that part.`;
-const RESTIC: Program = { name: "restic", condaPackage: "restic", versionArgs: ["version"], versionPattern: /restic (\S+)/ };
+const USAGE = `usage: npm run bench:backup -- [--mixed 2GiB] [--objects 1000000] [--object-size 1KiB] [--without-restic] [--print]
+A value of 0 for --mixed or --objects skips that part. The tables are written into the manual, unless --print is given.`;
 /** GNU time reports the peak memory of a command. A direct child of this process would inherit this process's peak. */
 const TIME: Program = { name: "time", condaPackage: "time", versionArgs: ["--version"], versionPattern: /Time\) (\S+)/ };
 /** The sizes of the mixed files, each with its share of all bytes. */
@@ -78,12 +77,14 @@ function parseOptions() {
         objects: text("1000000"),
         "object-size": text("1KiB"),
         "without-restic": { type: "boolean" },
+        print: { type: "boolean" },
       },
     });
     return {
       mixedBytes: parseSize(values.mixed),
       objects: parseCount(values.objects, "--objects", 0, 100_000_000),
       objectBytes: parseSize(values["object-size"]),
+      onlyPrints: values.print === true,
       hasRestic: !values["without-restic"],
     };
   } catch (error) {
@@ -135,7 +136,7 @@ async function compare(
   { time, restic }: Programs,
   sizes: readonly number[],
   second: "restore" | "change",
-): Promise<void> {
+): Promise<readonly Block[]> {
   await using stack = scratch.cleanup.use(new AsyncDisposableStack());
   const setup = scratch.setupOf(second, BINARY, stack);
   const at = (name: string): string => join(setup.dataDir, name);
@@ -189,18 +190,21 @@ async function compare(
     await run(BINARY, "diff", at("files"), `qdfs:/${BUCKET}`);
     await measure("restore", "restic", "restore", "latest", "--target", at("restored"));
   }
-  const title = `${formatFiles(sizes.length)} with ${formatSize(sizes.reduce((sum, size) => sum + size, 0))} of random bytes:`;
-  process.stdout.write(["", title, "", ...markdownTable(TITLES, rows), ""].join("\n"));
+  const total = formatSize(sizes.reduce((sum, size) => sum + size, 0));
+  const blocks = [[`This run has ${formatFiles(sizes.length)} with ${total} of random bytes:`], markdownTable(TITLES, rows)];
+  process.stdout.write(`${joinBlocks(blocks)}\n`);
+  return blocks;
 }
 
-const { mixedBytes, objects, objectBytes, hasRestic } = parseOptions();
+const { mixedBytes, objects, objectBytes, hasRestic, onlyPrints } = parseOptions();
 await inScratch(async (scratch) => {
   const programs = { time: await executableOf(TIME, say), restic: hasRestic ? await executableOf(RESTIC, say) : undefined };
-  const { cores, processor, memoryBytes, fileSystem } = await describeMachine(scratch.data);
-  const other = programs.restic === undefined ? "" : ` and restic ${await versionOf(RESTIC, programs.restic)}`;
-  process.stdout.write(`qdfs ${VERSION}${other} ran on ${cores} cores (${processor}) with ${formatSize(memoryBytes)} and ${fileSystem}.
-Each time includes flushing the file system. The memory is that of the command, without the server.
-Reads and writes are those of the disk, with the server. The mixed files are removed from the page cache before each step.\n`);
-  if (mixedBytes > 0) await compare(scratch, programs, mixedSizes(mixedBytes), "restore");
-  if (objects > 0) await compare(scratch, programs, new Array<number>(objects).fill(objectBytes), "change");
+  const args = process.argv.slice(2);
+  const command = `npm run bench:backup${args.length > 0 ? ` -- ${args.join(" ")}` : ""}`;
+  const caption = await captionOf(command, hasRestic ? [RESTIC] : [], scratch.data);
+  const blocks: Block[] = [];
+  if (mixedBytes > 0) blocks.push(...(await compare(scratch, programs, mixedSizes(mixedBytes), "restore")));
+  if (objects > 0) blocks.push(...(await compare(scratch, programs, new Array<number>(objects).fill(objectBytes), "change")));
+  process.stdout.write(joinBlocks([caption]));
+  if (!onlyPrints && blocks.length > 0) publish("backup", [...blocks, caption]);
 });

@@ -3,9 +3,11 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../core/base/errors.ts";
+import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { Child } from "../../host/supervisor/child.ts";
 import { endWithThisProcess } from "../children.ts";
 import { freePort } from "../free-port.ts";
+import { withDescendants } from "./machine.ts";
 import type { Setup, StorageNode } from "./store.ts";
 
 export async function freeAddress(): Promise<string> {
@@ -29,7 +31,7 @@ export class Daemon implements StorageNode {
       return child;
     };
     this.#child = this.#spawn();
-    setup.cleanup.defer(() => this.#child.stop("SIGKILL"));
+    setup.cleanup.defer(() => this.#stop());
   }
 
   get pid(): number {
@@ -42,7 +44,23 @@ export class Daemon implements StorageNode {
   }
 
   async restart(): Promise<void> {
-    await this.#child.stop("SIGKILL");
+    await this.#stop();
     this.#child = this.#spawn();
+  }
+
+  /** Ends the server and the processes that it has started, as a crash of their machine would. */
+  killWithDescendants(): void {
+    for (const pid of this.#child.running ? withDescendants(this.pid) : []) {
+      try {
+        process.kill(pid, "SIGKILL");
+      } catch (error) {
+        if (systemCodeOf(error) !== "ESRCH") throw error;
+      }
+    }
+  }
+
+  async #stop(): Promise<void> {
+    this.killWithDescendants();
+    await this.#child.exited;
   }
 }

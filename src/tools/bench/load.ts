@@ -1,114 +1,115 @@
-/** The loads, which are the same for all stores. */
-import { randomBytes } from "node:crypto";
-import { type Client, eventually, type StorageNode } from "./store.ts";
-
-/** An upper bound on the objects of one size that a store can write in a run. */
-const OBJECTS_MAX = 2 ** 24;
-/** An operation that takes longer has failed. */
-const OPERATION_MS = 60_000;
-
-/** Generates contents that are random, because some stores compress, and all different, because some deduplicate. */
-export function contentsOf(sizeBytes: number): () => Uint8Array {
-  const bytes = randomBytes(sizeBytes + OBJECTS_MAX);
-  let count = 0;
-  return () => {
-    const offset = count++ % OBJECTS_MAX;
-    return bytes.subarray(offset, offset + sizeBytes);
-  };
-}
-
-export interface Rate {
-  /** Operations that succeeded. Only they count in the other figures. */
-  readonly count: number;
-  readonly failed: number;
-  readonly perSec: number;
-  readonly p99Ms: number;
-}
-
-/** Keeps so many operations in flight for the given time, as a closed loop. The clock runs until the last answer. */
-export async function drive(inFlight: number, durationMs: number, operation: () => Promise<unknown>): Promise<Rate> {
-  const answersMs: number[] = [];
-  let [failed, running] = [0, inFlight];
-  const beganMs = performance.now();
-  const loop = async () => {
-    for (let sentMs = beganMs; sentMs - beganMs < durationMs; sentMs = performance.now()) {
-      try {
-        await operation();
-        answersMs.push(performance.now() - sentMs);
-      } catch {
-        failed += 1;
-      }
-    }
-    running -= 1;
-  };
-  const late = Promise.withResolvers<void>();
-  const timer = setTimeout(late.resolve, durationMs + OPERATION_MS);
-  await Promise.race([Promise.all(Array.from({ length: inFlight }, loop)), late.promise]);
-  clearTimeout(timer);
-  const count = answersMs.length;
-  const perSec = (count / (performance.now() - beganMs)) * 1000;
-  return { count, failed: failed + running, perSec, p99Ms: percentile(answersMs, 0.99) };
-}
-
-/** NaN if there are no values. */
-export function percentile(values: readonly number[], share: number): number {
-  return values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? Number.NaN;
-}
-
-export function median(values: readonly number[]): number {
-  return percentile(values, 0.5);
-}
-
-export const FAULTS = ["killed", "frozen"] as const;
-export type Fault = (typeof FAULTS)[number];
-
-const BEFORE_FAULT_MS = 300;
-/** Time for the node to join again. */
-const AFTER_FAULT_MS = 1000;
 /**
- * An unanswered put is sent again after this time, so that the client's timeout does not affect the result. The first answer
- * counts.
+ * Applies the load generator of `qdfs bench` to a store. It runs in this process, so that objects are written once for all
+ * rounds, and so that the servers' CPU time can be read right before and after a load.
  */
-export const AGAIN_MS = 200;
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import { formatRoundSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
+import { runLoad } from "../../verify/bench/load.ts";
+import { type KindResult, LoadCounts } from "../../verify/bench/load-counts.ts";
+import { SINGLES } from "../../verify/bench/mix.ts";
+import { Operations, pathOf } from "../../verify/bench/operations.ts";
+import { planOf } from "../../verify/bench/plan.ts";
+import { benchRuntime } from "../../verify/bench/processes/measure.ts";
+import { ALL } from "../../verify/bench/share.ts";
+import { contentBlock, Values } from "../../verify/bench/values.ts";
+import { say } from "./section.ts";
+import { type Client, eventually } from "./store.ts";
 
-/** Puts one object after the other. Resolves with the longest time without an acknowledged put while the node is away. */
-export async function longestWaitMs(client: Client, node: StorageNode, fault: Fault, awayMs: number): Promise<number> {
-  const content = contentsOf(4096);
-  const acknowledgedMs: number[] = [];
-  let done = false;
-  const write = async () => {
-    for (let index = 0; !done; index++) {
-      const acknowledged = Promise.withResolvers<boolean>();
-      const bytes = content();
-      const attempt = () => {
-        if (done) acknowledged.resolve(false);
-        else
-          client.put(`${fault}/${index}`, bytes).then(
-            () => acknowledged.resolve(true),
-            () => {},
-          );
-      };
-      const again = setInterval(attempt, AGAIN_MS);
-      attempt();
-      if (await acknowledged.promise) acknowledgedMs.push(performance.now());
-      clearInterval(again);
-    }
-  };
-  await eventually(() => client.put(`${fault}/first`, content()));
-  const writing = write();
-  await Bun.sleep(BEFORE_FAULT_MS);
-  node.signal(fault === "killed" ? "SIGKILL" : "SIGSTOP");
-  const fromMs = performance.now();
-  await Bun.sleep(awayMs);
-  done = true;
-  if (fault === "killed") await node.restart();
-  else node.signal("SIGCONT");
-  await Promise.all([writing, Bun.sleep(AFTER_FAULT_MS)]);
-  return longestGapMs(acknowledgedMs, fromMs, fromMs + awayMs);
+const RUNTIME = benchRuntime();
+/** Gets read as many objects in turn as fit within both limits. */
+const READ = { objects: 200, bytes: 64 * MIB };
+const FILL_IN_FLIGHT = 8;
+
+export interface Load {
+  readonly kind: "put" | "get";
+  readonly sizeBytes: number;
+  readonly inFlight: number;
 }
 
-/** The longest stretch between `fromMs` and `toMs` that has none of the sorted times. */
-export function longestGapMs(timesMs: readonly number[], fromMs: number, toMs: number): number {
-  const ends = [...timesMs.filter((ms) => ms > fromMs && ms < toMs), toMs];
-  return ends.reduce((longest, ms, index) => Math.max(longest, ms - (ends[index - 1] ?? fromMs)), 0);
+export function putAndGet(sizeBytes: number, inFlight: number): readonly [Load, Load] {
+  return [
+    { kind: "put", sizeBytes, inFlight },
+    { kind: "get", sizeBytes, inFlight },
+  ];
+}
+
+/** Small objects are counted in requests, and large ones in MiB. */
+export function unitsOf({ sizeBytes }: Load, requests: number): number {
+  return requests * Math.max(1, sizeBytes / MIB);
+}
+
+export function titleOf({ kind, sizeBytes, inFlight }: Load, unit: string = sizeBytes < MIB ? "per second" : "MiB/s"): string {
+  return `${kind} ${formatRoundSize(sizeBytes)}, ${inFlight} at a time, ${unit}`;
+}
+
+const valuesBySize = new Map<number, Values>();
+
+/** All loads share the contents of one size, and with them their buffers. */
+export function valuesOf(bytes: number): Values {
+  const values = valuesBySize.get(bytes) ?? new Values({ kind: "fixed", bytes }, contentBlock(RUNTIME.random));
+  valuesBySize.set(bytes, values);
+  return values;
+}
+
+/** Numbered objects in a directory. */
+export interface Objects {
+  readonly directory: string;
+  readonly files: number;
+}
+
+export function keyOf({ directory }: Objects, index: number): string {
+  return pathOf(directory, index, SINGLES.get);
+}
+
+function objectsToRead(sizeBytes: number): Objects {
+  return { directory: `read-${sizeBytes}`, files: Math.min(READ.objects, Math.ceil(READ.bytes / sizeBytes)) };
+}
+
+/** Writes the objects that the gets of these loads will read, and resolves with their bytes. */
+export async function prepare(client: Client, loads: readonly Load[]): Promise<number> {
+  let totalBytes = 0;
+  for (const sizeBytes of new Set(loads.map((load) => load.sizeBytes))) {
+    const objects = objectsToRead(sizeBytes);
+    await forEachConcurrently(Array(objects.files).keys(), FILL_IN_FLIGHT, async (index) => {
+      // SeaweedFS refuses some puts while it makes its first volumes.
+      const put = () => client.put(keyOf(objects, index), valuesOf(sizeBytes).next());
+      await put().catch((error: unknown) => {
+        say(`a put is repeated: ${messageOf(error)}`);
+        return eventually(put);
+      });
+    });
+    totalBytes += objects.files * sizeBytes;
+  }
+  return totalBytes;
+}
+
+/**
+ * Keeps requests in flight for the given time. Without `chosen`, each put makes a new object, and gets read the prepared objects
+ * in turn. With it, each request draws one of the chosen objects at random.
+ */
+export async function tryLoad(client: Client, load: Load, durationMs: number, chosen?: Objects): Promise<KindResult> {
+  const { kind, sizeBytes, inFlight } = load;
+  const fresh = { directory: RUNTIME.random.hex(8), files: Number.MAX_SAFE_INTEGER };
+  const { directory, files } = chosen ?? (kind === "get" ? objectsToRead(sizeBytes) : fresh);
+  const plan = { ...planOf({ only: kind, keys: chosen ? "uniform" : "sequential" }), clients: inFlight, files, durationMs };
+  const unused = () => Promise.reject(new Error("these loads only put and get"));
+  const target = { remove: unused, restore: unused, list: unused, describe: unused, ...client };
+  const common = { plan, runtime: RUNTIME, nodes: [], share: ALL };
+  const operations = new Operations({ ...common, target, directory, values: valuesOf(sizeBytes), originMs: 0 });
+  const total = new LoadCounts([]);
+  const startMs = RUNTIME.clock.monotonicMs();
+  const endMs = await runLoad({ ...common, operations, startMs, emit: (_, counts) => total.add(counts), stopped: () => false });
+  const result = total.operations((endMs - startMs) / 1000)[kind];
+  if (result.bytes !== result.count * sizeBytes) throw new Error(`${titleOf(load)}: objects have arrived with a wrong size`);
+  // The rounded rate is too coarse for a few large objects.
+  return { ...result, perSec: (1000 * result.count) / (endMs - startMs) };
+}
+
+/** Like `tryLoad`, but rejects if a request has failed. */
+export async function applyLoad(client: Client, load: Load, durationMs: number, chosen?: Objects): Promise<KindResult> {
+  const result = await tryLoad(client, load, durationMs, chosen);
+  if (result.errors > 0) throw new Error(`${titleOf(load)}: requests have failed with ${JSON.stringify(result.errorCodes)}`);
+  return result;
 }

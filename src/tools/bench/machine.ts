@@ -5,7 +5,7 @@ import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
-import { median } from "./load.ts";
+import { median } from "./figures.ts";
 
 const FLUSHES = 200;
 const POSIX_FADV_DONTNEED = 4;
@@ -57,7 +57,9 @@ export function withDescendants(pid: number): readonly number[] {
       return 0; // it has ended, or is no process
     }
   };
-  return [pid, ...readdirSync("/proc").flatMap((name) => (parentOf(name) === pid ? withDescendants(Number(name)) : []))];
+  const children = Map.groupBy(readdirSync("/proc"), parentOf);
+  const treeOf = (root: number): readonly number[] => [root, ...(children.get(root) ?? []).map(Number).flatMap(treeOf)];
+  return treeOf(pid);
 }
 
 /** The processes' memory, excluding mapped files such as executables and databases, which the kernel can evict. */

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { MIB } from "../../core/limits.ts";
 import { Daemon } from "./daemon.ts";
-import { median } from "./load.ts";
+import { median } from "./figures.ts";
 import { eventually, type Setup } from "./store.ts";
 import { startServers } from "./stores/qdfs.ts";
 import { startFiler } from "./stores/seaweedfs.ts";

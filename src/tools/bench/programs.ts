@@ -7,16 +7,23 @@ import type { Program } from "./store.ts";
 
 const INSTALL_MS = 300_000;
 
+export const RESTIC: Program = {
+  name: "restic",
+  condaPackage: "restic",
+  versionArgs: ["version"],
+  versionPattern: /restic (\S+)/,
+};
+
 /** Installs it if it is missing. Rejects if that fails. */
 export async function executableOf(program: Program, say: (text: string) => void): Promise<string> {
-  const { name, condaPackage, condaExtras = [] } = program;
+  const { name, condaPackage } = program;
   const prefix = join(ROOT, "build/stores", name);
   const found = Bun.which(name, { PATH: `${process.env.PATH}:${join(prefix, "bin")}` });
   if (found !== null) return found;
   const micromamba = Bun.which("micromamba");
   if (micromamba === null) throw new Error(`put ${name} on the PATH, or micromamba, which installs it from conda-forge`);
   say(`installing ${condaPackage} from conda-forge`);
-  const args = ["create", "-y", "-p", prefix, "-c", "conda-forge", condaPackage, ...condaExtras];
+  const args = ["create", "-y", "-p", prefix, "-c", "conda-forge", condaPackage];
   const { exit, stderr } = await runCommand(micromamba, args, { timeoutMs: INSTALL_MS });
   if (exit !== 0) throw new Error(`micromamba could not install ${condaPackage}: ${stderr.trim().slice(-600)}`);
   return join(prefix, "bin", name);

@@ -1,47 +1,53 @@
-/** Any S3 service, through the client of the runtime. */
+/** Any S3 service, through the client of `qdfs bench --s3 --unsigned-payload`. */
 import { sign } from "aws4";
-import { freeBytes } from "../../core/base/memory/free-bytes.ts";
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
+import { S3Target } from "../../verify/bench/s3-target.ts";
+import { failureOfResponse, RemoteService } from "../../verify/s3/remote-service.ts";
 import { type Client, eventually } from "./store.ts";
 
 export const BUCKET = "bench";
 /** The credentials used for all stores. Garage accepts only keys of this form. */
 export const ACCESS = { accessKey: `GK${"0".repeat(24)}`, secretKey: "1".repeat(64), region: "us-east-1" } as const;
 const CREDENTIALS = { accessKeyId: ACCESS.accessKey, secretAccessKey: ACCESS.secretKey };
+export const ROOT_KEY = { MINIO_ROOT_USER: ACCESS.accessKey, MINIO_ROOT_PASSWORD: ACCESS.secretKey } as const;
+const PREFIX = "load/";
+const REQUEST_MS = 60_000;
 
-export const PART_BYTES: number = 16 * 2 ** 20;
-export const PARTS_IN_FLIGHT = 4;
-
-export interface S3Client extends Client {
-  /** The service's `HOST:PORT`, for other S3 clients. */
+export interface S3Client extends Required<Client> {
+  /** The `HOST:PORT` of the first endpoint, for other S3 clients. */
   readonly address: string;
-  putInParts(key: string, content: Uint8Array): Promise<unknown>;
-  /** Reads an object without keeping it. Resolves with its size. */
-  stream(key: string): Promise<number>;
+  /** Resolves with the number of keys in one page of a listing, and with the token for the next page. */
+  listPage(query: Readonly<Record<string, string>>): Promise<{ readonly count: number; readonly next: string | undefined }>;
+}
+
+/** The requests go to the addresses in turn. */
+export function s3ClientOf(addresses: readonly string[], bucket: string = BUCKET): S3Client {
+  const endpoints = addresses.map((address) => new URL(`http://${address}`));
+  const runtime = realRuntime("quiet");
+  const service = new RemoteService({ ...ACCESS, endpoints, bucket, prefix: PREFIX, runtime, timeoutMs: REQUEST_MS });
+  const target = new S3Target(service, { unsignedPayload: true });
+  return {
+    address: addresses[0] ?? "",
+    releasesContents: target.releasesContents,
+    put: (key, content) => target.put(PREFIX + key, content),
+    get: (key) => target.get(PREFIX + key),
+    download: (key) => target.download(PREFIX + key),
+    listPage: async (query) => {
+      const response = await service.send(0, { method: "GET", key: "", query: { "list-type": "2", ...query } });
+      if (response.status !== 200) throw failureOfResponse(response, "the listing");
+      // Parsing all the XML would add the client's time to the server's.
+      const text = response.body.toString();
+      return { count: Number(/<KeyCount>(\d+)/.exec(text)?.[1]), next: /<NextContinuationToken>([^<]+)/.exec(text)?.[1] };
+    },
+  };
 }
 
 /** Resolves when the service at `HOST:PORT` has created the bucket and accepted an object. */
 export async function openS3(address: string): Promise<S3Client> {
-  const client = new Bun.S3Client({ endpoint: `http://${address}`, ...CREDENTIALS, region: ACCESS.region, bucket: BUCKET });
+  const client = s3ClientOf([address]);
   await eventually(() => createBucket(address));
-  await eventually(() => client.write("first", "x"));
-  return {
-    address,
-    put: (key, content) => client.write(key, content),
-    get: (key) => client.file(key).arrayBuffer(),
-    putInParts: async (key, content) => {
-      const writer = client.file(key).writer({ partSize: PART_BYTES, queueSize: PARTS_IN_FLIGHT, retry: 0 });
-      for (let at = 0; at < content.length; at += PART_BYTES) await writer.write(content.subarray(at, at + PART_BYTES));
-      await writer.end();
-    },
-    stream: async (key) => {
-      let sizeBytes = 0;
-      for await (const piece of client.file(key).stream()) {
-        sizeBytes += piece.length;
-        freeBytes(piece);
-      }
-      return sizeBytes;
-    },
-  };
+  await eventually(() => client.put("first", new Uint8Array(1)));
+  return client;
 }
 
 /** A presigned URL. `target` is a key in the bucket, and may have a query. */
@@ -50,7 +56,6 @@ export function signedUrl(host: string, method: string, target: string): string 
   return `http://${host}${sign(request, CREDENTIALS).path}`;
 }
 
-/** The runtime's client cannot create buckets. */
 async function createBucket(host: string): Promise<void> {
   const { headers } = sign({ service: "s3", region: ACCESS.region, method: "PUT", host, path: `/${BUCKET}` }, CREDENTIALS);
   const answer = await fetch(`http://${host}/${BUCKET}`, { method: "PUT", headers });

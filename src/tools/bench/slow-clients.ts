@@ -6,8 +6,8 @@ import { parseAddress } from "../../core/base/units.ts";
 import { KIB } from "../../core/limits.ts";
 import { signedUrl } from "./s3-client.ts";
 
-export const DOWNLOAD_BYTES_PER_SEC: number = 16 * KIB;
-export const UPLOAD_BYTES_PER_SEC: number = 64 * KIB;
+const DOWNLOAD_BYTES_PER_SEC: number = 16 * KIB;
+const UPLOAD_BYTES_PER_SEC: number = 64 * KIB;
 /** On loopback, the kernel would take megabytes for a client at once, which a slow network does not. */
 const RECEIVED_BYTES_MAX = 64 * KIB;
 

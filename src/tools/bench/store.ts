@@ -1,9 +1,8 @@
 /** What the benchmark needs of a store. `stores` has one file for each. */
+import type { BenchTarget } from "../../verify/bench/target.ts";
 
-export interface Client {
-  put(key: string, content: Uint8Array): Promise<unknown>;
-  get(key: string): Promise<{ readonly byteLength: number }>;
-}
+/** The part of a target of `qdfs bench` that puts and gets need. */
+export type Client = Pick<BenchTarget, "put" | "get" | "download" | "releasesContents">;
 
 /** A server process that holds data. */
 export interface StorageNode {
@@ -12,32 +11,22 @@ export interface StorageNode {
   restart(): Promise<void>;
 }
 
-/** What the page says about a store. Each store is a column, and has a cluster to itself. */
-export interface StoreDescription {
-  readonly name: string;
-  readonly api: "s3" | "own";
-  readonly servers: string;
-  readonly copies: string;
-  /** What is on stable storage when a put is answered. */
-  readonly flushed: string;
-}
-
 /** The executable of another store. */
 export interface Program {
   readonly name: string;
   readonly condaPackage: string;
-  /** Further packages that are installed with it. */
-  readonly condaExtras?: readonly string[];
   readonly versionArgs: readonly string[];
   /** The first group matches the version in the program's output. */
   readonly versionPattern: RegExp;
 }
 
-export interface Store<Through extends Client = Client> extends StoreDescription {
+export interface Store<Through extends Client = Client> {
+  readonly name: string;
+  /** Describes its processes. */
+  readonly servers: string;
+  readonly copies: string;
   /** The store's executable. Undefined for qdfs. */
   readonly program?: Program;
-  /** True if the store is not designed for objects of a megabyte or more. */
-  readonly smallOnly?: boolean;
   /** Starts the store. Resolves when it accepts puts. */
   start(setup: Setup): Promise<Cluster<Through>>;
 }

@@ -11,7 +11,7 @@ import { LocalCluster } from "../local-cluster.ts";
 import type { ServerProcess } from "../server-process.ts";
 import { timed } from "../show.ts";
 import { Daemon } from "./daemon.ts";
-import { FAULTS, type Fault } from "./load.ts";
+import { FAULTS, type Fault } from "./faults.ts";
 import { eventually, type Setup } from "./store.ts";
 
 /** Draining a DataNode needs one more node than there are copies. */

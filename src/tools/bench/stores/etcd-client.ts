@@ -22,15 +22,16 @@ export class EtcdClient implements StoreClient {
     this.#status = this.#method("Maintenance", "Status");
   }
 
-  put(key: string, content: Uint8Array): Promise<unknown> {
-    return this.#put({ key: Buffer.from(key), value: content });
-  }
+  readonly put: StoreClient["put"] = async (key, content) => {
+    await this.#put({ key: Buffer.from(key), value: content });
+    return { version: null, node: "etcd" };
+  };
 
-  async get(key: string): Promise<Uint8Array> {
+  readonly get: StoreClient["get"] = async (key) => {
     const [found] = (await this.#range({ key: Buffer.from(key) })).kvs;
     if (found === undefined) throw new Error(`etcd has no ${key}`);
-    return found.value;
-  }
+    return { version: null, node: "etcd", bytes: found.value };
+  };
 
   /** Whether the member that answers is the leader. */
   async isLeader(): Promise<boolean> {

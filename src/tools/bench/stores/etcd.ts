@@ -8,11 +8,8 @@ const QUOTA_BYTES = 8 * 2 ** 30;
 
 export const etcd: Store = {
   name: "etcd",
-  api: "own",
   servers: "3 members",
   copies: "3",
-  flushed: "2 copies",
-  smallOnly: true,
   program: { name: "etcd", condaPackage: "etcd", versionArgs: ["--version"], versionPattern: /^etcd Version: (\S+)/m },
   start,
 };

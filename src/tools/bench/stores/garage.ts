@@ -6,7 +6,6 @@ import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
 import { type Cluster, eventually, type Setup, type Store } from "../store.ts";
 
 const COMMON = {
-  api: "s3",
   servers: "3 servers",
   copies: "3",
   program: { name: "garage", condaPackage: "garage", versionArgs: ["--version"], versionPattern: /\bv(\d+\.\d+\.\d+)/ },
@@ -15,14 +14,12 @@ const COMMON = {
 export const garage: Store<S3Client> = {
   ...COMMON,
   name: "Garage",
-  flushed: "nothing, as by default",
   start: (setup) => start(setup, false),
 };
 
 export const garageWithFsync: Store = {
   ...COMMON,
   name: "Garage with fsync",
-  flushed: "2 copies (`data_fsync`, `metadata_fsync`)",
   start: (setup) => start(setup, true),
 };
 

@@ -1,11 +1,17 @@
 import { join } from "node:path";
 import { Daemon, freeAddress } from "../daemon.ts";
-import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
-import type { Cluster, Setup, Store } from "../store.ts";
+import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
+import type { Cluster, Program, Setup, Store } from "../store.ts";
 
-const VARIABLES = {
-  MINIO_ROOT_USER: ACCESS.accessKey,
-  MINIO_ROOT_PASSWORD: ACCESS.secretKey,
+export const MINIO: Program = {
+  name: "minio",
+  condaPackage: "minio-server",
+  versionArgs: ["--version"],
+  versionPattern: /(RELEASE\.[\d-]+)/,
+};
+
+export const MINIO_VARIABLES = {
+  ...ROOT_KEY,
   // Without this, MinIO refuses directories on the operating system's disk.
   MINIO_ROOTDRIVE_THRESHOLD_SIZE: "1",
   MINIO_BROWSER: "off",
@@ -15,11 +21,9 @@ const VARIABLES = {
 
 export const minio: Store<S3Client> = {
   name: "MinIO",
-  api: "s3",
   servers: "1 server with 4 drives",
   copies: "2 data and 2 parity parts",
-  flushed: "at least 3 parts",
-  program: { name: "minio", condaPackage: "minio-server", versionArgs: ["--version"], versionPattern: /(RELEASE\.[\d-]+)/ },
+  program: MINIO,
   start: startMinio,
 };
 
@@ -27,6 +31,6 @@ export const minio: Store<S3Client> = {
 export async function startMinio(setup: Setup, driveCount = 4): Promise<Cluster<S3Client>> {
   const address = await freeAddress();
   const drives = Array.from({ length: driveCount }, (_, index) => join(setup.dataDir, `drive-${index + 1}`));
-  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], VARIABLES);
+  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], MINIO_VARIABLES);
   return { client: await openS3(address), pids: () => [server.pid] };
 }

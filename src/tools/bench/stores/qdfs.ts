@@ -1,18 +1,17 @@
 import { join } from "node:path";
 import { connect, type Client as Library } from "../../../client/connect.ts";
+import { benchTargetOf } from "../../../verify/bench/processes/target.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
-import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
+import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
 import { type Client, type Cluster, eventually, type Setup, type StorageNode, type Store } from "../store.ts";
 
-const COMMON = { name: "qdfs", copies: "3", flushed: "2 copies" };
-
 export const qdfsThroughS3: Store<S3Client> = {
-  ...COMMON,
-  api: "s3",
+  name: "qdfs",
   servers: "3 DataNodes, a SuperNode, a gateway",
+  copies: "3",
   start: async (setup) => await withGateway(setup, await startServers(setup)),
 };
 
@@ -29,18 +28,27 @@ export const qdfsWithThreeGateways: Store<S3Client> = {
 };
 
 async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster<S3Client>> {
+  const { client, pid } = await startGateway(setup, servers);
+  return clusterOf(servers, client, [pid]);
+}
+
+export async function startGateway(setup: Setup, servers: LocalCluster): Promise<{ client: S3Client; pid: number }> {
   const port = await freePort();
   const keys = { QDFS_S3_ACCESS_KEY: ACCESS.accessKey, QDFS_S3_SECRET_KEY: ACCESS.secretKey };
   const gateway = new Daemon(setup, "gateway", ["s3", "--port", String(port)], { ...servers.env, ...keys });
-  return clusterOf(servers, await openS3(`127.0.0.1:${port}`), [gateway.pid]);
+  return { client: await openS3(`127.0.0.1:${port}`), pid: gateway.pid };
+}
+
+interface OneServer extends Cluster<S3Client> {
+  crashAndStart(): Promise<void>;
 }
 
 /** `qdfs server` with one directory. */
-export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<Cluster<S3Client>> {
+export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<OneServer> {
   const [address, page] = [await freeAddress(), await freeAddress()];
   const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
-  const server = new Daemon(setup, "server", args, { MINIO_ROOT_USER: ACCESS.accessKey, MINIO_ROOT_PASSWORD: ACCESS.secretKey });
-  return { client: await openS3(address), pids: () => withDescendants(server.pid) };
+  const server = new Daemon(setup, "server", args, ROOT_KEY);
+  return { client: await openS3(address), pids: () => withDescendants(server.pid), crashAndStart: () => server.restart() };
 }
 
 export interface CodedCluster extends Cluster<S3Client> {
@@ -59,12 +67,12 @@ const POLL_MS = 250;
 const REPORT_MS = 2000;
 
 /** Six DataNodes with 4+2, through S3. */
-export async function startCoded(setup: Setup): Promise<CodedCluster> {
+export async function startCoded(setup: Setup, options: { readonly directShards: boolean }): Promise<CodedCluster> {
   const nodes = CODE.k + CODE.m;
   const servers = await startServers(setup, nodes);
   const library = await connect({ addresses: [servers.address], cacheDir: null });
   setup.cleanup.defer(() => library.close());
-  await library.setStorage({ ...CODE, dropCopiesAfterMs: 0 });
+  await library.setStorage({ ...CODE, ...options, dropCopiesAfterMs: 0 });
   const until = async (isDone: (storage: StorageStatus) => boolean): Promise<StorageStatus> => {
     for (const endMs = performance.now() + SETTLE_MS; ; await Bun.sleep(POLL_MS)) {
       const { storage } = await library.status();
@@ -93,24 +101,23 @@ export async function startCoded(setup: Setup): Promise<CodedCluster> {
 }
 
 export const qdfsWithLibrary: Store = {
-  ...COMMON,
-  api: "own",
+  name: "qdfs",
   servers: "3 DataNodes, a SuperNode",
+  copies: "3",
   async start(setup) {
     const servers = await startServers(setup);
     const library = await connect({ addresses: [servers.address], cacheDir: null });
     setup.cleanup.defer(() => library.close());
-    const client: Client = {
-      put: (key, content) => library.put(`/${key}`, content),
-      get: async (key) => (await library.read(`/${key}`)).bytes,
-    };
+    const target = benchTargetOf(library);
+    const client: Client = { put: (key, content) => target.put(`/${key}`, content), get: (key) => target.get(`/${key}`) };
     return clusterOf(servers, client, []);
   },
 };
 
 export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
   const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one extra directory for a replacement node
-  return cleanup.use(await LocalCluster.start({ binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs }));
+  const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs };
+  return cleanup.use(await LocalCluster.start(nodes === 1 ? { ...options, quorum: "n=1,w=1,r=1" } : options));
 }
 
 function clusterOf<Through extends Client>(

@@ -20,10 +20,8 @@ export const WEED: Program = {
 
 export const seaweedfs: Store<S3Client> = {
   name: "SeaweedFS",
-  api: "s3",
   servers: "4 volume servers, a master, a filer with its gateway",
   copies: "3 of the content, 1 of the names",
-  flushed: "nothing, as by default",
   program: WEED,
   start,
 };

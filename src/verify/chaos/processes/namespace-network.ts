@@ -15,7 +15,7 @@ import { CLIENT, type FaultKind, type ServerName } from "../faults.ts";
 import { IpCommands } from "./ip-commands.ts";
 import type { Host, Meets, Network, Party } from "./network.ts";
 
-const BRIDGE = "qdfs";
+export const BRIDGE = "qdfs";
 /** The name of the interface in a server's namespace. */
 const CARD = "eth0";
 const GRPC_PORT = 7000;

@@ -1,16 +1,18 @@
 /** One server in a small container: its memory under many slow transfers, and how long another client waits meanwhile. */
 import { randomBytes } from "node:crypto";
-import { assert } from "../../core/base/errors.ts";
-import { formatCount, formatRoundSize } from "../../core/base/units.ts";
-import { MIB } from "../../core/limits.ts";
-import { type Block, markdownTable, wrap } from "../markdown.ts";
-import { contentsOf, percentile } from "./load.ts";
-import { memoryMib } from "./machine.ts";
-import { type S3Client, signedUrl } from "./s3-client.ts";
-import { DOWNLOAD_BYTES_PER_SEC, SlowClients, UPLOAD_BYTES_PER_SEC } from "./slow-clients.ts";
-import type { Cluster } from "./store.ts";
+import { assert } from "../../../core/base/errors.ts";
+import { MIB } from "../../../core/limits.ts";
+import { Figures, percentile } from "../figures.ts";
+import { valuesOf } from "../load.ts";
+import { flushFileSystem, memoryMib } from "../machine.ts";
+import { type S3Client, signedUrl } from "../s3-client.ts";
+import { type Section, say } from "../section.ts";
+import { SlowClients } from "../slow-clients.ts";
+import type { Cluster } from "../store.ts";
+import { MINIO } from "../stores/minio.ts";
+import { startBoth } from "../stores/single-servers.ts";
 
-export const BUDGET = "512MiB";
+const BUDGET = "512MiB";
 const PART_SIZES = [5, 8, 16, 64, 128, 1024].map((mib) => mib * MIB);
 /** The objects that are downloaded. As one part, this size gets the largest chunks. */
 const OBJECT_BYTES = 128 * MIB;
@@ -44,11 +46,6 @@ export interface MemoryFigures {
   readonly failed: number;
 }
 
-export interface MemoryLoad {
-  readonly settings: MemorySettings;
-  readonly stores: readonly (MemoryFigures & { readonly name: string })[];
-}
-
 export async function measureMemory({ client, pids }: Cluster<S3Client>, settings: MemorySettings): Promise<MemoryFigures> {
   const { downloads, uploads, durationMs } = settings;
   const servers = pids();
@@ -60,9 +57,10 @@ export async function measureMemory({ client, pids }: Cluster<S3Client>, setting
   using _sampler = setInterval(() => {
     peakMib = Math.max(peakMib, memoryMib(servers));
   }, SAMPLE_MS);
-  const content = await storeObjects(client);
-  await probe(client, durationMs / 10, onFailure); // to warm up
+  // The idle latencies come before the large objects, whose writing keeps the disk busy for a while.
+  await probe(client, durationMs / 2, onFailure); // to warm up
   const idle = await probe(client, durationMs, onFailure);
+  const content = await storeObjects(client);
 
   using slow = new SlowClients(client.address);
   const upload = await beginUpload(client, "slow");
@@ -113,19 +111,17 @@ async function storeObjects(client: S3Client): Promise<Buffer> {
 
 /** Puts and gets 1 MiB in turn, without retries. Returns the 99th percentiles. */
 async function probe(client: S3Client, durationMs: number, onFailure: () => void): Promise<Latencies> {
-  const contents = contentsOf(MIB);
-  const timed = async (method: string, key: string, init?: RequestInit): Promise<number> => {
+  const timed = async (send: () => Promise<unknown>): Promise<number> => {
     const beganMs = performance.now();
-    await request(client, method, key, init)
-      .then((answer) => answer.bytes())
-      .catch(onFailure);
+    await send().catch(onFailure);
     return performance.now() - beganMs;
   };
   const [puts, gets]: [number[], number[]] = [[], []];
   for (const endMs = performance.now() + durationMs; performance.now() < endMs; await Bun.sleep(PROBE_PAUSE_MS)) {
     const key = `probe/${crypto.randomUUID()}`;
-    puts.push(await timed("PUT", key, { body: contents() }));
-    gets.push(await timed("GET", key));
+    const content = valuesOf(MIB).next();
+    puts.push(await timed(() => client.put(key, content)));
+    gets.push(await timed(() => client.download(key)));
   }
   return { putMs: percentile(puts, 0.99), getMs: percentile(gets, 0.99) };
 }
@@ -155,29 +151,31 @@ async function readRanges(client: S3Client, content: Buffer, durationMs: number,
   return (readBytes / MIB / (performance.now() - beganMs)) * 1000;
 }
 
-/** The part of docs/reference/performance.md. No sentence here may assume a result. */
-export function memoryBlocks({ settings, stores }: MemoryLoad): readonly Block[] {
-  const latency =
-    (name: keyof Latencies) =>
-    ({ idle, loaded }: MemoryFigures) =>
-      `${idle[name].toFixed(1)}, ${loaded[name].toFixed(1)} (${(loaded[name] / idle[name]).toFixed(1)} times)`;
-  const rows: Readonly<Record<string, (figures: MemoryFigures) => string>> = {
-    "anonymous memory of all processes after the start, MiB": ({ idleMib }) => idleMib.toFixed(),
-    "the same at its peak, MiB": ({ peakMib }) => peakMib.toFixed(),
-    "p99 of another client's 1 MiB puts, idle and under the load, ms": latency("putMs"),
-    "p99 of its gets, ms": latency("getMs"),
-    "downloads in ranges, MiB/s": ({ rangesMibPerSec }) => rangesMibPerSec.toFixed(),
-    "requests that failed or got no answer": ({ failed }) => String(failed),
-  };
-  return [
-    ["## Memory under slow clients"],
-    wrap(`\`qdfs server --memory ${BUDGET}\` and MinIO without a limit, each with one directory. For ${settings.durationMs / 1000} seconds,
-      ${formatCount(settings.downloads)} clients download at ${formatRoundSize(DOWNLOAD_BYTES_PER_SEC)}/s each, ${settings.uploads} upload
-      parts of 5 MiB to 1 GiB at ${formatRoundSize(UPLOAD_BYTES_PER_SEC)}/s each, and ${RANGES.inFlight} each download one range of
-      ${formatRoundSize(RANGES.sizeBytes)} per second. Latencies are measured after all clients have connected.`),
-    markdownTable(
-      ["", ...stores.map(({ name }) => name)],
-      Object.entries(rows).map(([title, cell]) => [title, ...stores.map(cell)]),
-    ),
-  ];
-}
+export const memory: Section<"seconds"> = {
+  summary: "memory under slow clients beside MinIO",
+  defaults: { seconds: 20 },
+  programs: [MINIO],
+  async measure(scratch, { seconds, quick }) {
+    const clients = quick ? { downloads: 50, uploads: 12 } : { downloads: 1_000, uploads: 200 };
+    // A slow client acts once per second, so in a shorter time it would count as unanswered.
+    const durationMs = 1000 * Math.max(2, seconds);
+    const figures = new Figures();
+    for (const server of await startBoth(scratch, ["--memory", BUDGET])) {
+      say(`slow clients of ${server.name}`);
+      await flushFileSystem(scratch.data);
+      const { idleMib, peakMib, idle, loaded, rangesMibPerSec, failed } = await measureMemory(server, { ...clients, durationMs });
+      const rows = {
+        "memory after the start, MiB": idleMib,
+        "memory at its peak, MiB": peakMib,
+        "p99 of a 1 MiB put without the load, ms": idle.putMs,
+        "p99 of a 1 MiB put under the load, ms": loaded.putMs,
+        "p99 of a 1 MiB get without the load, ms": idle.getMs,
+        "p99 of a 1 MiB get under the load, ms": loaded.getMs,
+        "downloads in ranges, MiB/s": rangesMibPerSec,
+        "requests that failed or got no answer": failed,
+      };
+      for (const [row, value] of Object.entries(rows)) figures.note(row, server.name, value);
+    }
+    return [figures.table()];
+  },
+};

@@ -3,15 +3,17 @@
  * The lag of a write is the time from its acknowledgement until the stored status of the mirror first covers it.
  */
 
-import { realRuntime } from "../../adapters/runtime/runtime.ts";
-import { connect } from "../../client/connect.ts";
-import { formatCount } from "../../core/base/units.ts";
-import { completeAtMs, Mirrors } from "../../frontends/buckets/mirrors.ts";
-import { type Block, markdownTable, wrap } from "../markdown.ts";
-import { Daemon } from "./daemon.ts";
-import { ACCESS, BUCKET } from "./s3-client.ts";
-import { eventually, type Setup } from "./store.ts";
-import { qdfsThroughS3, startServers } from "./stores/qdfs.ts";
+import { realRuntime } from "../../../adapters/runtime/runtime.ts";
+import { connect } from "../../../client/connect.ts";
+import { formatCount } from "../../../core/base/units.ts";
+import { completeAtMs, Mirrors } from "../../../frontends/buckets/mirrors.ts";
+import { markdownTable } from "../../markdown.ts";
+import { BINARY } from "../../repository.ts";
+import { Daemon } from "../daemon.ts";
+import { ACCESS, BUCKET } from "../s3-client.ts";
+import type { Section } from "../section.ts";
+import { eventually, type Setup } from "../store.ts";
+import { qdfsThroughS3, startServers } from "../stores/qdfs.ts";
 
 const WRITES_PER_SEC = 100;
 const OBJECT_BYTES = 4_096;
@@ -19,7 +21,7 @@ const POLL_MS = 50;
 /** How long the mirror may take for the last writes before the measurement fails. */
 const TIMEOUT_MS = 60_000;
 
-export interface MirrorLag {
+interface MirrorLag {
   readonly writes: number;
   /** The rate that the client has reached. */
   readonly writesPerSec: number;
@@ -28,7 +30,7 @@ export interface MirrorLag {
   readonly longestMs: number;
 }
 
-export async function measureMirrorLag(source: Setup, copy: Setup, durationMs: number): Promise<MirrorLag> {
+async function measureMirrorLag(source: Setup, copy: Setup, durationMs: number): Promise<MirrorLag> {
   const { client: s3 } = await qdfsThroughS3.start(source);
   const servers = await startServers(copy);
   const keys = { AWS_ACCESS_KEY_ID: ACCESS.accessKey, AWS_SECRET_ACCESS_KEY: ACCESS.secretKey };
@@ -71,16 +73,14 @@ export async function measureMirrorLag(source: Setup, copy: Setup, durationMs: n
   return { writes, writesPerSec, medianMs: quantile(0.5), p99Ms: quantile(0.99), longestMs: quantile(1) };
 }
 
-/** The part of docs/reference/performance.md about mirrors. No sentence here may assume a result. */
-export function mirrorLagBlocks({ writes, writesPerSec, medianMs, p99Ms, longestMs }: MirrorLag): readonly Block[] {
-  return [
-    ["## The lag of a mirror"],
-    wrap(`An S3 client writes objects of 4 KiB to one cluster at a fixed rate, and \`qdfs mirror\` copies them to another. Both
-      have three DataNodes, and run on this machine. The lag of a write is the time in ms from its acknowledgement until \`qdfs mirror
-      status\` would show a later time.`),
-    markdownTable(
-      ["writes", "writes per second", "median lag", "p99", "longest"],
-      [[writes, writesPerSec, medianMs, p99Ms, longestMs].map((figure) => formatCount(Math.round(figure)))],
-    ),
-  ];
-}
+export const mirror: Section<"seconds"> = {
+  summary: "the lag of a mirror",
+  defaults: { seconds: 30 },
+  programs: [],
+  async measure({ setupOf, cleanup }, { seconds }) {
+    const [source, target] = [setupOf("mirror-source", BINARY, cleanup), setupOf("mirror-target", BINARY, cleanup)];
+    const { writes, writesPerSec, medianMs, p99Ms, longestMs } = await measureMirrorLag(source, target, 1000 * seconds);
+    const cells = [writes, writesPerSec, medianMs, p99Ms, longestMs].map((figure) => formatCount(Math.round(figure)));
+    return [markdownTable(["writes", "writes per second", "median lag", "p99", "longest"], [cells])];
+  },
+};

@@ -1,7 +1,23 @@
-/** The part of docs/reference/performance.md about mounts. No sentence here may assume a result. */
-import { formatRoundSize } from "../../core/base/units.ts";
-import { type Block, markdownTable, wrap } from "../markdown.ts";
-import { type MountTimes, SQLITE_COMMITS, type Workload } from "./mounts.ts";
+import { formatRoundSize } from "../../../core/base/units.ts";
+import { MIB } from "../../../core/limits.ts";
+import { type Block, markdownTable } from "../../markdown.ts";
+import { BINARY } from "../../repository.ts";
+import { type MountTimes, measureMounts, SQLITE_COMMITS, type Workload } from "../mounts.ts";
+import { executableOf } from "../programs.ts";
+import { type Section, say } from "../section.ts";
+import { WEED } from "../stores/seaweedfs.ts";
+
+export const mounts: Section<"rounds"> = {
+  summary: "mounts beside SeaweedFS, which needs FUSE, git, rsync and sqlite3",
+  defaults: { rounds: 3 },
+  programs: [WEED],
+  async measure({ setupOf, cleanup }, { rounds, quick }) {
+    const sizes = quick ? { files: 100, largeBytes: 16 * MIB } : { files: 2000, largeBytes: 256 * MIB };
+    const qdfs = setupOf("qdfs-mount", BINARY, cleanup);
+    const seaweedfs = setupOf("weed-mount", await executableOf(WEED, say), cleanup);
+    return mountBlocks(await measureMounts({ qdfs, seaweedfs }, { ...sizes, rounds }, say));
+  },
+};
 
 export function mountBlocks({ settings, seconds }: MountTimes): readonly Block[] {
   const [files, few] = [settings.files, settings.files / 10].map((count) => count.toLocaleString("en-US"));
@@ -19,9 +35,6 @@ export function mountBlocks({ settings, seconds }: MountTimes): readonly Block[]
   ];
   const cell = (value: number | undefined) => value?.toLocaleString("en-US", { maximumSignificantDigits: 2 }) ?? "–";
   return [
-    ["## Mounts"],
-    wrap(`Seconds, as medians of ${settings.rounds} rounds. With qdfs, each close waits until two of three copies are flushed. SeaweedFS
-      keeps one copy here, and does not flush it. The kernel's pages of the large file are dropped before it is read.`),
     markdownTable(
       ["", "`qdfs mount`", "`weed mount`", "`qdfs put`, `qdfs cat`"],
       rows.map(([name, title]) => [title, ...[seconds.qdfs, seconds.seaweedfs, seconds.command].map((all) => cell(all[name]))]),

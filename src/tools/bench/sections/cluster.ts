@@ -1,0 +1,62 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KIB, MIB } from "../../../core/limits.ts";
+import { NamespaceNetwork } from "../../../verify/chaos/processes/namespace-network.ts";
+import { BINARY } from "../../repository.ts";
+import { run } from "../../run-command.ts";
+import { Comparison } from "../comparison.ts";
+import { Figures } from "../figures.ts";
+import { prepare, putAndGet } from "../load.ts";
+import { memoryMib, processorMs } from "../machine.ts";
+import { executableOf } from "../programs.ts";
+import { ROOT_KEY } from "../s3-client.ts";
+import { type Section, say } from "../section.ts";
+import { MINIO, MINIO_VARIABLES } from "../stores/minio.ts";
+import { type Machines, startMachines } from "../stores/three-machines.ts";
+
+const [SMALL, LARGE] = [putAndGet(4 * KIB, 32), putAndGet(32 * MIB, 3)];
+const LOADS = [putAndGet(4 * KIB, 1)[0], ...SMALL, ...putAndGet(MIB, 16), ...LARGE];
+const DEGRADED_LOADS = [...SMALL, LARGE[1]];
+/** The stores get this long to come to rest, and to notice a failure. The idle cost is measured for as long. */
+const REST_MS = 10_000;
+
+export const cluster: Section<"rounds" | "seconds"> = {
+  summary: "three machines in network namespaces beside a distributed MinIO",
+  defaults: { rounds: 5, seconds: 1 },
+  programs: [MINIO],
+  needsNamespaces: true,
+  async measure({ data, cleanup, setupOf }, settings) {
+    const restMs = settings.quick ? REST_MS / 5 : REST_MS;
+    const network = cleanup.adopt(new NamespaceNetwork(say), (opened) => opened.close());
+    const secret = join(data, "cluster-secret");
+    writeFileSync(secret, run([BINARY, "secret"]), { mode: 0o600 });
+    const qdfs = { name: "qdfs", flags: ["--cluster-secret-file", secret], variables: ROOT_KEY };
+    const minio = { name: "MinIO", flags: [], variables: MINIO_VARIABLES };
+    const sides = [
+      await startMachines(network, setupOf("qdfs", BINARY, cleanup), qdfs),
+      await startMachines(network, setupOf("MinIO", await executableOf(MINIO, say), cleanup), minio),
+    ];
+    say("both clusters have started");
+    for (const { client } of sides) await prepare(client, LOADS);
+    await Bun.sleep(restMs);
+    const costs = new Figures();
+    await Promise.all(sides.map((side) => measureIdle(side, restMs, costs)));
+
+    const comparison = new Comparison(data, settings);
+    await comparison.measure(sides, LOADS);
+    for (const { name, pids } of sides) costs.note("memory after the loads, MiB", name, memoryMib(pids()));
+    const survivors = sides.map((side) => side.loseOne());
+    await Bun.sleep(restMs);
+    await comparison.measure(survivors, DEGRADED_LOADS, "with one machine down, ");
+    return [comparison.table(), costs.table()];
+  },
+};
+
+async function measureIdle({ name, pids, sentBytes }: Machines, durationMs: number, costs: Figures): Promise<void> {
+  const servers = pids();
+  const [beforeMs, beforeBytes] = [processorMs(servers), sentBytes()];
+  await Bun.sleep(durationMs);
+  costs.note("CPU usage when idle, % of one core", name, (100 * (processorMs(servers) - beforeMs)) / durationMs);
+  costs.note("traffic between machines when idle, KiB/s", name, (sentBytes() - beforeBytes) / KIB / (durationMs / 1000));
+  costs.note("memory when idle, MiB", name, memoryMib(servers));
+}

@@ -1,0 +1,16 @@
+import type { Section } from "../section.ts";
+import { capacity } from "./capacity.ts";
+import { cluster } from "./cluster.ts";
+import { container } from "./container.ts";
+import { erasure } from "./erasure.ts";
+import { failover } from "./failover.ts";
+import { history } from "./history.ts";
+import { jobs } from "./jobs.ts";
+import { memory } from "./memory.ts";
+import { mirror } from "./mirror.ts";
+import { mounts } from "./mounts.ts";
+import { library, stores } from "./stores.ts";
+
+export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
+  Object.entries({ container, cluster, jobs, stores, library, erasure, memory, history, mirror, mounts, failover, capacity }),
+);
