@@ -91,7 +91,7 @@ test("a part is written if it cuts a chunk, or if 10,000 such parts would have t
 
 test("a part is written if the DataNode does not know how to share", async () => {
   using _ = spyOn(Coordinator.prototype, "share").mockRejectedValue(new QdfsError("BAD_REQUEST", "unknown request"));
-  expect(await copy("/parts/refused", [TAIL])).toEqual([-1]);
+  expect(await copy("/parts/refused", [[0, CHUNK]])).toEqual([-1]);
 });
 
 test("a client gets no chunks that its source does not own", async () => {

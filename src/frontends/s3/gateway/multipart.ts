@@ -1,6 +1,5 @@
 /** Multipart uploads, except their completion (complete-upload.ts). client/files/multipart.ts explains how they work. */
 
-import { createHash } from "node:crypto";
 import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../../client/files/multipart.ts";
 import { codeOf } from "../../../core/base/errors.ts";
@@ -28,6 +27,7 @@ import {
   isJoinable,
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
+import { bodyHash } from "../../s3-protocol/hash-thread.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
 import { copySource, header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
@@ -144,21 +144,9 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   await write.requireRoom(sizeHintBytes);
   const { passingBody: body } = range === undefined ? found : found.withRange(range);
   return await inUpload(call, async (upload) => {
-    const md5 = createHash("md5");
-    const algorithm = await algorithmOfUpload(call, upload);
-    const checksum = await checksumStream(algorithm);
-    const written = () => ({
-      etag: md5.digest("hex"),
-      [MADE_BY]: "Copy",
-      [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64"),
-    });
-    const copied = {
-      source: found,
-      startByte: range?.start ?? 0,
-      sizeBytes: sizeHintBytes,
-      content: hashed(body, md5, checksum),
-    };
-    const { version: part } = await client.uploads.copy(upload, number, copied, written);
+    const { content, digests } = hashedPart(body, sizeHintBytes, await algorithmOfUpload(call, upload));
+    const copied = { source: found, startByte: range?.start ?? 0, sizeBytes: sizeHintBytes, content };
+    const { version: part } = await client.uploads.copy(upload, number, copied, () => ({ ...digests, [MADE_BY]: "Copy" }));
     const result = {
       LastModified: new Date(call.nowMs).toISOString(),
       ETag: `"${etagOf(part)}"`,
@@ -166,6 +154,29 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
     };
     return { headers, body: xml("CopyPartResult", result) };
   });
+}
+
+/** Passes the bytes of a part through. When `content` has ended, `digests` has the part's ETag and checksum as headers. */
+function hashedPart(
+  body: AsyncIterable<Uint8Array>,
+  sizeBytes: number,
+  algorithm: Algorithm,
+): { readonly content: AsyncIterable<Uint8Array>; readonly digests: Readonly<Record<string, string>> } {
+  const digests: Record<string, string> = {};
+  async function* content(): AsyncGenerator<Uint8Array, undefined> {
+    const checksum = await checksumStream(algorithm);
+    const md5 = bodyHash(["md5"], sizeBytes);
+    try {
+      for await (const piece of hashed(body, checksum)) {
+        await md5.update(piece);
+        yield piece;
+      }
+    } finally {
+      digests.etag = Buffer.concat(await md5.digests()).toString("hex");
+      digests[headerOf(algorithm)] = Buffer.from(checksum.digest()).toString("base64");
+    }
+  }
+  return { content: content(), digests };
 }
 
 /** Undefined: the whole object. @throws S3Error InvalidArgument, InvalidRange */
