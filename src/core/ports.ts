@@ -463,8 +463,11 @@ export interface OpenChunkCache extends ChunkCache {
 export interface LocalChunkFiles {
   /** Writes the bytes to a new file in the DataNode's staging directory, without flushing it. Undefined: that failed. */
   stage(bytes: Uint8Array): Promise<StagedFile | undefined>;
-  /** Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable. */
-  read(chunk: ChunkId, target: Uint8Array, start?: number): Promise<boolean>;
+  /**
+   * Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable.
+   * `isUncached` means that `readCached` has just failed, so the read may bypass the page cache.
+   */
+  read(chunk: ChunkId, target: Uint8Array, start?: number, isUncached?: boolean): Promise<boolean>;
   /** Like `read`, but it never waits. It also returns false if some of the bytes are not in the page cache. */
   readCached(chunk: ChunkId, target: Uint8Array, start: number): boolean;
 }

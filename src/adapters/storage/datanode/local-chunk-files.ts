@@ -9,12 +9,29 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { ChunkId } from "../../../core/base/ids.ts";
+import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import type { LocalChunkFiles, Log, StagedFile } from "../../../core/ports.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { chunkPath, stagingDirectory } from "./chunk-files.ts";
+
+/** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
+const cached = new CachedReader();
+/** The chunks that were recently read past the page cache. */
+const readOnce = new BoundedCache<ChunkId, null>(16_384);
+
+/**
+ * Filling the page cache costs several times as much CPU time as the read, and most downloads and checks of backups are not
+ * repeated. So only the second read of a chunk goes through the cache.
+ */
+function isFirstRead(chunk: ChunkId): boolean {
+  if (readOnce.get(chunk) !== undefined) return false;
+  readOnce.set(chunk, null);
+  return true;
+}
 
 /** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and is not encrypted. */
 export function localChunkFiles(dataDir: string, diskId: string, log: Log): LocalChunkFiles | undefined {
@@ -26,11 +43,12 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
     log.debug("a chunk file could not be used directly", { error });
     return undefined;
   };
-  const cached = new CachedReader();
   return {
     stage: (bytes) => stage(staging, bytes).catch(failed),
-    read: async (chunk, target, start = 0) =>
-      (await readFileRange(chunkPath(dataDir, chunk), start, target).catch(failed)) ?? false,
+    read: async (chunk, target, start = 0, isUncached = false) => {
+      const isDirect = isUncached && cached.isSupported && isFirstRead(chunk);
+      return (await readFileRange(chunkPath(dataDir, chunk), start, target, isDirect).catch(failed)) ?? false;
+    },
     readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
   };
 }

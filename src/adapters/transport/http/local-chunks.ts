@@ -3,9 +3,11 @@
  * permissions and free space, flushes the file and commits its row. Only the bytes take a shorter way: through the file instead
  * of the socket. If that fails, the request is sent again in the usual way.
  */
+import { randomInt } from "node:crypto";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf } from "../../../core/base/checksum.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
+import { CHUNK_BYTES_MAX } from "../../../core/limits.ts";
 import type { LocalChunkFiles } from "../../../core/ports.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
@@ -85,13 +87,17 @@ async function get(
   if (reply.status !== FILE_STATUS) return reply;
   const [, size, start = "0"] = /^(\d{1,15})(?: (\d{1,15}))?$/.exec(Buffer.from(reply.body).toString()) ?? [];
   if (size !== undefined) {
-    // If the last byte is in the page cache, the others usually are, too.
-    if (request.onCached !== undefined && files.readCached(chunk, PROBE, Number(start) + Number(size) - 1)) {
+    // If one byte is in the page cache, the others usually are, too. A probe loads its own page, so each takes another one.
+    if (
+      request.onCached !== undefined &&
+      files.readCached(chunk, PROBE, Number(start) + randomInt(Math.min(Number(size), CHUNK_BYTES_MAX) || 1))
+    ) {
       request.onCached((target) => files.readCached(chunk, target, Number(start)));
       return { status: 200, body: NO_BYTES };
     }
+    const isUncached = request.onCached !== undefined;
     const body = allocate(200, Number(size));
-    if (await unlessAborted(files.read(chunk, body, Number(start)), signal)) return { status: 200, body };
+    if (await unlessAborted(files.read(chunk, body, Number(start), isUncached), signal)) return { status: 200, body };
   }
   return await send(request);
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { chunkPath, DiskChunkFiles, stagingDirectory } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
 import { localChunkFiles } from "../../../../src/adapters/storage/datanode/local-chunk-files.ts";
+import { CachedReader } from "../../../../src/adapters/storage/files/cached-read.ts";
 import { KEY_BYTES, SealingKey } from "../../../../src/adapters/storage/files/sealing-key.ts";
 import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
 import { LocalChunkConnections } from "../../../../src/adapters/transport/http/local-chunks.ts";
@@ -14,6 +15,7 @@ import { checksumOf } from "../../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { CHUNK_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { BulkHandler, LocalChunkFiles, ReadCached } from "../../../../src/core/ports.ts";
+import { evictFromCache } from "../../../../src/tools/bench/machine.ts";
 import { until } from "../../../support/patience.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
@@ -49,8 +51,8 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
     const real = localChunkFiles(directory, DISK, runtime.log);
     if (real === undefined) return undefined;
     const { stage, read, readCached } = { ...real, ...change(real) };
-    const noted = async (chunk: string, target: Uint8Array, start?: number) => {
-      seen.reads.push(await read(chunk, target, start));
+    const noted = async (chunk: string, target: Uint8Array, start?: number, isUncached?: boolean) => {
+      seen.reads.push(await read(chunk, target, start, isUncached));
       return seen.reads.at(-1) === true;
     };
     return { stage, read: noted, readCached };
@@ -96,6 +98,23 @@ test("a chunk in the page cache is left to be read later, but only with the Data
   isCached = false;
   expect(BYTES.equals(await get())).toBe(true);
   expect(reads).toHaveLength(1);
+});
+
+const probe = join(temporary(), "probe");
+writeFileSync(probe, "x");
+const canTell = new CachedReader().read(probe, 0, new Uint8Array(1));
+
+test.if(canTell)("only the second read of a chunk fills the page cache (needs RWF_NOWAIT)", async () => {
+  using node = await started(() => ({ readCached: () => false }));
+  const [path, bytes] = [chunkPath(node.directory, idOf(7)), randomBytes(2 ** 22 + 5)];
+  writeFileSync(path, bytes, { flush: true });
+  evictFromCache(join(path, ".."));
+  const readsDisk = async (): Promise<boolean> => {
+    const { fsRead } = process.resourceUsage();
+    expect(bytes.equals(await node.client.getChunk(node.http, idOf(7), { onCached: () => {} }))).toBe(true);
+    return (process.resourceUsage().fsRead - fsRead) * 512 > bytes.length / 2;
+  };
+  expect([await readsDisk(), await readsDisk(), await readsDisk()]).toEqual([true, true, false]);
 });
 
 test.each(["STORAGE_FULL", "ACCESS_DENIED"] as const)("%s holds, and nothing is staged until the next receipt", async (code) => {
