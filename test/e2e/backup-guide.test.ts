@@ -1,13 +1,16 @@
 /** Follows docs/operations/backup.md on machines in namespaces. The backup disk is a directory that all of them see. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { readdirSync, renameSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { block } from "../install/shell.ts";
+import { expectTranscript } from "../support/transcript.ts";
 import { builtBinary, bytesOf, PATIENCE_MS, scratch, until } from "./harness.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 import { FIFTH_RELEASE, releaseOf } from "./old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
+
+const PAGE = readFileSync(new URL("../../docs/operations/backup.md", import.meta.url), "utf8");
 
 const photosAt = ({ s3 }: TestMachine, { accessKey, secretKey } = ROOT_KEY) =>
   new Bun.S3Client({ endpoint: s3, bucket: "photos", accessKeyId: accessKey, secretAccessKey: secretKey });
@@ -45,6 +48,7 @@ test.if(WITH_MACHINES)("a machine is lost, and its programs continue on a new on
     ]);
     if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed(name)}${said}`);
     expect(exit, said.toString()).toBe(0);
+    expectTranscript(PAGE, name, said.toString().replaceAll(keyFile, "/root/backup.key").replaceAll(disk.path, "/mnt/backup"));
   };
 
   await lost.start(serverArguments("new-server")).ready;

@@ -1,10 +1,14 @@
 /** What an operator does in the tests of docs/operations/runbooks.md. */
 import { expect } from "bun:test";
+import { readFileSync } from "node:fs";
 import { block } from "../install/shell.ts";
+import { expectTranscript } from "../support/transcript.ts";
 import { builtBinary, until } from "./harness.ts";
 import { StoredObjects } from "./machine-objects.ts";
 
-/** Types a block of the runbooks on a machine, and returns what it has printed. */
+const PAGE = readFileSync(new URL("../../docs/operations/runbooks.md", import.meta.url), "utf8");
+
+/** Types a block of the runbooks on a machine, compares its output with the page, and returns it. */
 export async function type(machine, name, words = {}) {
   const typed = Object.entries(words).reduce(
     (text, [from, to]) => text.replace(from, to),
@@ -13,6 +17,7 @@ export async function type(machine, name, words = {}) {
   const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, builtBinary())]);
   if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed}${stderr}${stdout}`);
   expect({ exit, stderr }).toMatchObject({ exit: 0 });
+  expectTranscript(PAGE, name, `${stderr}${stdout}`);
   return stdout.toString();
 }
 

@@ -24,7 +24,6 @@ test.if(LONG)(
 test.if(LONG)("the pages on operations work for an operator, from the first server to the last recovery", async () => {
   await using manual = await TypedDocument.open(
     "docs/operations/separate-servers.md",
-    "docs/operations/monitoring.md",
     "docs/operations/scaling.md",
     "docs/operations/runbooks.md",
     "docs/operations/space.md",
@@ -34,7 +33,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   );
   for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
-  for (const name of ["doctor", "watch", "weights", "grow", "drain"]) await manual.type(name);
+  for (const name of ["weights", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
   await manual.type("dead", { "dn-2": "dn-4" });
@@ -76,6 +75,26 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   ];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
   expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
+});
+
+test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a DataNode that is down", async () => {
+  await using manual = await TypedDocument.open(
+    "docs/operations/monitoring.md",
+    "docs/guides/data-protection.md",
+    "docs/operations/troubleshooting.md",
+  );
+  await manual.serve("qdfs up --temp --no-s3");
+  await manual.run("for name in cat dog; do echo $name | qdfs put - /photos/$name.jpg; done");
+  await manual.run("until qdfs doctor -q; do sleep 1; done");
+  for (const name of ["status", "doctor", "watch"]) await manual.type(name);
+  await manual.run("qdfs rm -r /photos");
+  for (const name of ["deleted", "undelete"]) await manual.type(name);
+  expect(await manual.run("qdfs cat /photos/cat.jpg /photos/dog.jpg")).toContain("cat\ndog\n");
+  process.kill(manual.ready("").at(-1).pid, "SIGKILL");
+  await until(async () => (await manual.run("qdfs status")).includes(": down, no heartbeat"), "the DataNode is down");
+  await manual.type("degraded");
+  expect(await manual.type("diagnose", { "qdfs doctor": "qdfs doctor || echo exit code $?" })).toContain("exit code 11");
+  expect(manual.left).toEqual([]);
 });
 
 test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, and restores a lost cluster", async () => {
