@@ -164,6 +164,11 @@ export class BenchCommand extends ClientCommand {
   readonly a = Option.String({ name: "A", required: false });
   readonly b = Option.String({ name: "B", required: false });
 
+  /** With --s3 no cluster is used, and `run` refuses the flags that name one. */
+  protected override async requireOneCluster(): Promise<void> {
+    if (this.s3 === undefined) await super.requireOneCluster();
+  }
+
   async run(output: Output): Promise<Exit> {
     if (process.env[BENCH_CHILD_ENV] !== undefined) return await this.#serve(output);
     if (this.compare) return await this.#compare(output);
