@@ -8,7 +8,7 @@ export function unservedDirectory(served: string, unserved: string): DoctorFindi
   const fix = [
     "qdfs backup --to BACKUP --init --backup-key KEY   # to merge them, stop all writers first; in a container, put both on a volume",
     shellCommand`qdfs server ${unserved}   # restart with this directory in the command, and keep it there`,
-    "qdfs restore-backup --from BACKUP --backup-key KEY --users   # see docs/start/cluster.md",
+    "qdfs restore-backup --from BACKUP --backup-key KEY --users   # see docs/start/one-machine.md",
   ];
   return finding("unserved-directory", "warning", what, { fix });
 }

@@ -37,7 +37,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_STS_DURATION: "the longest session of such a provider",
     MINIO_CONFIG_ENV_FILE: "refused, unless it has the value of MinIO's image and names no file",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
-      "[the data directory](../start/cluster.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
+      "[the data directory](../start/one-machine.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
     MINIO_BROWSER: "`off` turns the web console off",

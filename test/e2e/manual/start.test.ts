@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
 import { LONG } from "../../support/long.ts";
+import { expectTranscript } from "../../support/transcript.ts";
 import { builtBinary, scratch, startCluster, until } from "../harness.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { S3Gateway } from "../s3-gateway.ts";
@@ -22,7 +23,7 @@ test("README.md and the quick start work for a newcomer, line by line", async ()
   const killed = await readme.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
   expect(await readme.type("bench")).toContain("all as promised");
-  expect(readme.left).toEqual(["use", "design", "machines", "s3"]);
+  expect(readme.left).toEqual(["use", "more", "design", "machines", "s3"]);
 });
 
 test.if(LONG)("the servers of README.md serve its commands, and the S3 client of the quick start", async () => {
@@ -36,7 +37,8 @@ test.if(LONG)("the servers of README.md serve its commands, and the S3 client of
   const [{ endpoint = "" } = {}] = readme.ready("s3");
   const own = { "http://127.0.0.1:9000": endpoint, "=KEY": "=my-key", "=SECRET": "=my-secret AWS_EC2_METADATA_DISABLED=true" };
   await readme.write("README.md", "some text\n");
-  await readme.type("use", own);
+  await readme.type("use", { PID: String(readme.ready("./dn3")[0]?.pid) });
+  await readme.type("more", own);
   await readme.run("cmp README.md copy.md && cmp README.md from-s3.md");
   expect(await readme.type("s3", own)).toContain("hello, S3");
 });
@@ -57,21 +59,27 @@ test.if(LONG)("docs/start/moving.md brings the objects of another service", asyn
   expect(await guide.run("qdfs cat /photos/a.txt")).toBe("from there\n");
   using volume = scratch();
   const minio = new MinioWriter(volume.path);
-  minio.object("kept/b.txt", { body: "from a directory" });
+  minio.object("archive/b.txt", { body: "from a directory" });
   await guide.type("directory", { "/old/minio": minio.root });
-  expect(await guide.run("qdfs cat /kept/b.txt")).toBe("from a directory\n");
+  expect(await guide.run("qdfs cat /archive/b.txt")).toBe("from a directory\n");
   const here = { "server /data": "server /data --port 0 --address 127.0.0.1:0", "/data": minio.root };
   expect(await guide.type("volume", here)).toContain("this would copy 1 bucket");
   await guide.type("remove", here);
-  await until(() => !existsSync(join(minio.root, "kept")), "MinIO's files are deleted");
+  await until(() => !existsSync(join(minio.root, "archive")), "MinIO's files are deleted");
   await guide.stop("");
   expect(guide.left).toEqual([]);
 });
 
 test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook survives a crash and a change of disks", async () => {
   await using guide = await TypedDocument.open("docs/start/one-machine.md");
+  // `type` would start the server with --json, but the page shows what it prints for people.
+  const command = guide.inline("sh server\n").split("\n")[1].replace("/data", "./data --port 7000 --address 127.0.0.1:0");
+  const printed = await guide.run(`${command} >log 2>&1 &
+    timeout 60 sh -c 'until grep -q ^API: log; do sleep 0.2; done' || true
+    kill $!; wait; cat log`);
+  expectTranscript(await Bun.file("docs/start/one-machine.md").text(), "server", printed);
   const start = async () => {
-    await guide.type("server", { "/data": "./data --port 7000 --address 127.0.0.1:0" });
+    await guide.serve(command);
     await guide.run("timeout 60 sh -c 'until qdfs doctor -q; do sleep 1; done'");
     await guide.type("check");
   };
@@ -90,7 +98,7 @@ test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook surviv
   await guide.run(`mkdir -p mnt/new; ${guide.inline("cp ").replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
   await start();
   expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
-  expect(guide.left).toEqual([]);
+  expect(guide.left).toEqual(["server"]);
 });
 
 test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on several machines, and let them grow", async () => {
@@ -108,6 +116,7 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
     const typed = await machines[0].exec(["bash", "-ec", `qdfs() { "$0" "$@"; }\n${commands}`, builtBinary()]);
     expect(typed).toMatchObject({ exit: 0 });
     const env = Object.fromEntries([...commands.matchAll(/(MINIO_\w+)=(\S+)/g)].map(([, variable, value]) => [variable, value]));
+    expectTranscript(texts.join(""), name, typed.stdout.toString());
     if (server !== undefined) await Promise.all(machines.map((machine) => machine.start(server.split(" "), env).ready));
     return typed.stdout.toString();
   };
@@ -128,5 +137,5 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   await node1.stop();
   await type("three", three);
   expect(await node3.ok(["cat", "/a"])).toBe("hello");
-  expect([...blocks.keys()]).toEqual(["start", "use", "design"]);
+  expect([...blocks.keys()]).toEqual(["start", "use", "more", "design"]);
 });

@@ -41,7 +41,7 @@ export class MinioServerCommand extends UpCommand {
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
       The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
-      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/cluster.md lists the other variables.
+      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
 
       If DIR holds the data of a single-drive MinIO, the first start checks it and copies it into DIR/.qdfs: objects, versions,
       bucket settings, policies and users. S3 answers 503 until that is done, and an interrupted copy continues. MinIO's files
