@@ -16,7 +16,7 @@ s3 = boto3.client("s3", endpoint_url=url)
 s3.create_bucket(Bucket="spark")
 
 os.environ |= {"SPARK_LOCAL_IP": "127.0.0.1", "SPARK_LOCAL_HOSTNAME": "localhost", "PYSPARK_PYTHON": sys.executable}
-manual = (Path(__file__).parents[3] / "docs/guides/s3.md").read_text().replace("http://10.0.0.5:9000", url)
+manual = (Path(__file__).parents[4] / "docs/guides/s3.md").read_text().replace("http://10.0.0.5:9000", url)
 as_documented = dict(line.split() for line in manual.splitlines() if line.startswith("spark."))
 assert as_documented["spark.hadoop.fs.s3a.endpoint"] == url
 for_this_test = {
