@@ -15,8 +15,17 @@ test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", asy
   await guide.serve("qdfs up --temp --no-s3 --nodes 1");
   for (const name of ["copy", "sync"]) await guide.type(name);
   expect(await guide.run("qdfs cat /docs/report.txt")).toContain("the second draft");
-  for (const name of ["versions", "undelete", "snapshot"]) await guide.type(name);
+  for (const name of ["versions", "undelete", "undelete-all", "snapshot"]) await guide.type(name);
   expect(await guide.run("qdfs cat /docs-before-review/report.txt")).toContain("first draft");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("docs/guides/buckets.md creates buckets and changes their settings", async () => {
+  await using guide = await TypedDocument.open("docs/guides/buckets.md");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 1");
+  for (const name of ["create", "versioning", "quota", "no-trash"]) await guide.type(name);
+  await guide.run("echo old | qdfs put - /cache/entry; qdfs rm /cache/entry");
+  expect(await guide.run("qdfs trash /cache")).not.toContain("/cache/entry");
   expect(guide.left).toEqual([]);
 });
 
@@ -53,8 +62,9 @@ test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () =
   await guide.serve("qdfs up --temp --no-s3");
   expect(await guide.type("grpcurl")).toMatch(/"coordinator": "dn-\d".*"content": "aGVsbG8K".*"path": "\/hello.txt"/s);
   await guide.write("example.py", guide.program("python"));
-  const said = await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; cmp files.proto copy.proto");
-  expect(said).toMatch(/version 1 is on \['dn-\d', 'dn-\d'.*\nb'hello from Python'\n\['\/notes\/a.txt', '\/notes\/any-size'\]/);
+  await guide.run("cp proto/qdfs/v1/files.proto .");
+  await guide.type("python", { python3: "grpc-python" });
+  await guide.run("cmp files.proto copy.proto");
   await expect(guide.run("qdfs token credential")).rejects.toThrow("need no credential");
 });
 
@@ -66,11 +76,13 @@ test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
   expect(await guide.type("secure")).toContain("has the TLS name sn-1.qdfs.internal");
   const { credential, servers } = JSON.parse(await guide.run("qdfs token credential --json --ca-file ca.pem"));
   const { address, tlsName } = servers.at(-1);
-  const tls = `grpc.ssl_channel_credentials(open("ca.pem", "rb").read())`;
-  const both = `grpc.composite_channel_credentials(${tls}, grpc.access_token_call_credentials("${credential}"))`;
-  const channel = `secure_channel("${address}", ${both}, [("grpc.ssl_target_name_override", "${tlsName}")])`;
-  await guide.write("example.py", guide.program("python").replace(/insecure_channel\(.*?\)/, channel));
-  expect(await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; qdfs cat /hello.txt")).toContain("]\nhello\n");
+  const page = await Bun.file(resolve(import.meta.dir, "../../../docs/guides/grpc.md")).text();
+  const [, secure = ""] = /^```python secure\n(.*?)^```$/ms.exec(page) ?? [];
+  const toDataNode = secure.replace("127.0.0.1:7000", address).replace("sn-1.qdfs.internal", tlsName);
+  await guide.write("example.py", guide.program("python").replace(/^files = .*$/m, toDataNode));
+  await guide.run("cp proto/qdfs/v1/files.proto .");
+  await guide.type("python", { python3: `CREDENTIAL=${credential} grpc-python` });
+  expect(await guide.run("qdfs cat /hello.txt")).toStartWith("hello\n");
   await expect(guide.run("qdfs token credential --ca-file example.py")).rejects.toThrow("has other content");
 });
 
