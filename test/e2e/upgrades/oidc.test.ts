@@ -88,6 +88,9 @@ test.if(LONG)("a new gateway signs people in while the servers are still those o
   const session = await assume(gateway.endpoint, remote.token());
   expect(session.outcome).toBe("sso=alice-id");
   expect(await tryKey(gateway.endpoint, session)).toBe("ok");
+  const byLogin = await server.run(builtBinary(), "user", "revoke", "sso=alice");
+  expect(byLogin.stderr.toString()).toContain("the claim `sub`, not the login name");
+  expect(await tryKey(gateway.endpoint, session)).toBe("ok");
   expect(await server.run(builtBinary(), "user", "revoke", "sso", "-q").text()).toBe("");
   expect(await tryKey(gateway.endpoint, session)).toBe("InvalidToken");
 });

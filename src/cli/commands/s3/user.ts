@@ -158,12 +158,16 @@ class UserRevokeCommand extends UserCommand {
 
   readonly name = Option.String({ name: "NAME" });
   readonly forget = Option.Boolean("--forget", false, {
-    description: "also take a provider that no gateway has any more out of reports and backups",
+    description: "also remove the provider from reports and backups, after you have removed it from all gateways",
   });
 
   override async run(output: Output): Promise<Exit> {
     const name = await this.withUsers((users) => users.revokeSessions(this.name, { forget: this.forget }));
     output.row({ name, revoked: true }, `revoked any sessions of ${name}`);
+    if (name.includes("="))
+      output.notice(
+        "the subject must be the claim `sub`, not the login name. qdfs cannot tell whether this subject had any sessions",
+      );
     return Exit.DONE;
   }
 }
@@ -212,8 +216,12 @@ class UserKeyCommand extends UserSecretCommand {
   readonly owner = Option.String({ name: "NAME" });
   readonly update = Option.Boolean("--update", false, { description: "change an existing service account" });
   readonly accessKey = Option.String("--access-key", { description: "KEY the access key (default: generate one)" });
-  readonly policyFile = Option.String("--policy-file", { description: "FILE allow only what this policy document allows too" });
-  readonly inherit = Option.Boolean("--inherit", false, { description: "give it all permissions of the user, as by default" });
+  readonly policyFile = Option.String("--policy-file", {
+    description: "FILE limit the key to what both this policy document and the user's policies allow",
+  });
+  readonly inherit = Option.Boolean("--inherit", false, {
+    description: "give the key all permissions of the user (the default for a new key)",
+  });
   readonly ttl = Option.String("--ttl", { description: "DURATION time until it expires, as in 90d (default: never)" });
   readonly name = Option.String("--name", { description: "LABEL a short name for listings" });
   readonly description = Option.String("--description", { description: "TEXT what the key is for" });
@@ -260,8 +268,8 @@ class UserKeyCommand extends UserSecretCommand {
 export const USER_COMMANDS: CommandGroup = {
   details: `
     A user is an S3 access key whose permissions come from named policies, which are attached to the user or to its groups. The
-    policies readonly, readwrite, writeonly and consoleAdmin are built in. A change returns when all gateways that reach the
-    cluster apply it. In a secure cluster, these commands need an administrator's token.
+    policies readonly, readwrite, writeonly and consoleAdmin are built in. A command returns once every gateway that can reach
+    the cluster has applied its change. In a secure cluster, these commands need an administrator's token.
 
     Users restrict S3 clients only. They do not restrict tokens, or programs that connect to an open cluster directly. See
     docs/guides/users.md.
