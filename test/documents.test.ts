@@ -41,14 +41,28 @@ function anchorsOf(document: string): readonly string[] {
   );
 }
 
+function hasTarget(file: string, anchor: string | undefined): boolean {
+  return existsSync(join(ROOT, file)) && (anchor === undefined || anchorsOf(file).includes(anchor));
+}
+
 test("every link has a target", () => {
   const isDead = (link: string, document: string): boolean => {
     if (/^https?:/.test(link)) return false;
     const [path = "", anchor] = link.split("#");
     const target = path === "" ? document : relative(ROOT, join(ROOT, dirname(document), path));
-    return !existsSync(join(ROOT, target)) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
+    return !hasTarget(target, anchor);
   };
   expect(wrong(/\]\(([^)\s]+)\)/g, isDead)).toEqual([]);
+});
+
+test("every page and heading that the product refers to exists", () => {
+  const references = ["src", "deploy", "proto", "docs/monitoring"]
+    .flatMap((folder) => find(`${folder}/**/*`))
+    .flatMap((file) =>
+      [...read(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, page = "", anchor]) => ({ file, page, anchor })),
+    );
+  expect(references).not.toBeEmpty();
+  expect(references.filter(({ page, anchor }) => !hasTarget(page, anchor))).toEqual([]);
 });
 
 test("every file and script that a document names exists", () => {
