@@ -59,7 +59,11 @@ test("every page and heading that the product refers to exists", () => {
   const references = ["src", "deploy", "proto", "docs/monitoring"]
     .flatMap((folder) => find(`${folder}/**/*`))
     .flatMap((file) =>
-      [...read(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, page = "", anchor]) => ({ file, page, anchor })),
+      [...read(file).matchAll(/\b(docs\/[\w./-]+\.md)\b(?:#([\w-]+))?/g)].map(([, page = "", anchor]) => ({
+        file,
+        page,
+        anchor,
+      })),
     );
   expect(references).not.toBeEmpty();
   expect(references.filter(({ page, anchor }) => !hasTarget(page, anchor))).toEqual([]);

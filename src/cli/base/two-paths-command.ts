@@ -28,7 +28,7 @@ import { ClientCommand } from "./base-command.ts";
 
 export abstract class TwoPathsCommand extends ClientCommand {
   readonly asNamed = Option.Boolean("-T,--no-target-directory", false, {
-    description: "B is the new name, even if it is a directory",
+    description: "treat B as the new name, even if it is an existing directory",
   });
   readonly force = Option.Boolean("-f,--force", false, {
     description: "write B even if a file and a directory get the same name",

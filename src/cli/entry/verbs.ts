@@ -261,7 +261,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "confirm-restore",
     category: "After a failure",
-    summary: "resume expiry after a start from a backup",
+    summary: "resume expiry after a data directory was restored",
     load: async () => (await import("../commands/maintenance/confirm-restore.ts")).ConfirmRestoreCommand,
   },
   {

@@ -4,6 +4,6 @@ import { Option } from "clipanion";
 export function backupKeyFlag(): string | undefined {
   return Option.String("--backup-key", {
     env: "QDFS_BACKUP_KEY_FILE",
-    description: "FILE the key of the backup (default: QDFS_BACKUP_KEY_FILE)",
+    description: "FILE the encryption key of the backup (default: QDFS_BACKUP_KEY_FILE)",
   });
 }

@@ -27,7 +27,7 @@ export const retentionOptions = {
   autoPurge: () =>
     Option.String("--auto-purge", {
       description:
-        "on|off purge the trash and old versions early when a disk runs low (default: as stored; see docs/operations/space.md)",
+        "on|off purge the trash and old versions early when a disk runs low (default: unchanged; see docs/operations/space.md)",
     }),
 };
 

@@ -16,7 +16,7 @@ export const storageOptions = {
   directShards: () =>
     Option.Boolean("--direct-shards", {
       description:
-        "clients write shards instead of copies, which is faster but weakens disk snapshots; --no-direct-shards ends that (default: unchanged, initially off)",
+        "clients write shards instead of copies, which is faster but a disk snapshot can lose files that are written while it is taken; --no-direct-shards turns this off (default: unchanged, initially off)",
     }),
   acceptRisk: () =>
     Option.Boolean("--accept-risk", false, {

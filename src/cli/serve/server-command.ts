@@ -59,10 +59,11 @@ export abstract class ServerCommand extends ServiceCommand {
     description: `HOST address to listen on, where others reach this server (default: ${HOST_DEFAULT})`,
   });
   readonly advertise = Option.String("--advertise", {
-    description: "HOST[:PORT] where others reach the gRPC port, if different (a proxy, NAT); a host alone: both ports are there",
+    description:
+      "HOST[:PORT] address at which others reach the gRPC port, for example behind a proxy or NAT; without PORT, the host also applies to the HTTP port",
   });
   readonly advertiseHttp = Option.String("--advertise-http", {
-    description: "HOST[:PORT] where others reach the HTTP port, if different",
+    description: "HOST[:PORT] address at which others reach the HTTP port, for example behind a proxy or NAT",
   });
 
   readonly memory = memoryOption();

@@ -20,7 +20,7 @@ export abstract class ServiceCommand extends QdfsCommand {
       "FILE read flags from this TOML file. Environment variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
   });
   readonly healthFile = Option.String("--health-file", {
-    description: "FILE write the URL at which `qdfs health` checks this server to this file",
+    description: "FILE write this server's health check URL to this file, where `qdfs health` finds it",
   });
   override readonly logFormat = logFormatOption();
 

@@ -35,7 +35,8 @@ export async function commandsPage(): Promise<readonly Block[]> {
   }));
   return [
     ["# Commands and flags"],
-    wrap(`\`qdfs help COMMAND\` adds details and examples. \`qdfs help\` also has these topics:
+    wrap(`This page lists every command with its flags. For details and examples, run \`qdfs help COMMAND\`.
+      \`qdfs help\` also has these topics:
       ${TOPICS.map(({ name }) => code(name)).join(", ")}. Every \`ls\` subcommand is also called \`list\`.`),
     markdownTable(
       ["for", "commands"],
@@ -44,7 +45,9 @@ export async function commandsPage(): Promise<readonly Block[]> {
     ["## Flags of all commands"],
     flagList(ofAll),
     ["## Flags of clients"],
-    wrap(`Every command takes these, except the servers and ${others.map(({ runnable }) => code(runnable.name)).join(", ")}.`),
+    wrap(
+      `Every command takes these flags, except the servers and ${others.map(({ runnable }) => code(runnable.name)).join(", ")}.`,
+    ),
     flagList(ofClients),
     ...CATEGORIES.flatMap((name) => [
       [`## ${name}`],
@@ -80,9 +83,10 @@ function variablesOf(servers: readonly Command[]): Block {
   const settings = servers.flatMap(({ runnable }) => settingsOf(runnable.command));
   const irregular = settings
     .filter(({ flag, variable }) => variable !== `QDFS_${flag.slice(2).toUpperCase().replaceAll("-", "_")}`)
-    .map(({ flag, variable }) => `That of ${code(flag)} is ${code(variable)}.`);
+    .map(({ flag, variable }) => `The variable of ${code(flag)} is ${code(variable)}.`);
   const ofOneStart = settings.filter(({ isOneStart }) => isOneStart).map(({ flag }) => code(flag));
-  return wrap(`A server also takes its flags from [variables and a file](../operations/configuration.md). The variable of
+  return wrap(`A server also takes its flags from [environment variables and a file](../operations/configuration.md).
+    The variable of
     \`--http-port\` is \`QDFS_HTTP_PORT\`, and so on. ${[...new Set(irregular)].join(" ")} These flags apply to a single start, so
     they are accepted only on the command line: ${[...new Set(ofOneStart)].join(", ")}.`);
 }

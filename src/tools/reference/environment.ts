@@ -7,9 +7,10 @@ type Variables = Readonly<Record<string, string>>;
 const GROUPS: Readonly<Record<string, Variables>> = {
   "Commands and servers": {
     QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
-    QDFS_SUPERNODE_FILE: "a file that holds the same",
+    QDFS_SUPERNODE_FILE: "a file that holds the value of `QDFS_SUPERNODE`",
     QDFS_BACKUP_KEY_FILE: "the key file of `backup` and `restore-backup`, like `--backup-key`",
-    QDFS_SERVER_DIR: "a directory of this machine's `qdfs server`, whose token commands then use (default: ask port 7100)",
+    QDFS_SERVER_DIR:
+      "a directory of this machine's `qdfs server`. Commands use the token in it (default: ask the server on port 7100)",
     QDFS_CLUSTER_SECRET: "the [secret](../start/cluster.md#the-secret-and-the-root-key) of `qdfs server` on several machines",
     QDFS_SYSTEMD_UNIT: "set by the units of the Debian package, so that `qdfs doctor` suggests `systemctl` commands",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
@@ -29,12 +30,12 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",
-    "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that have the same",
+    "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that hold the root key",
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` is refused unless the cluster is encrypted",
     "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](migration.md#webhooks)",
     MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](oidc.md#minios-variables)",
-    MINIO_STS_DURATION: "the longest session of such a provider",
+    MINIO_STS_DURATION: "the maximum duration of an OpenID Connect session",
     MINIO_CONFIG_ENV_FILE: "refused, unless it has the value of MinIO's image and names no file",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
       "[the data directory](../start/one-machine.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
@@ -50,15 +51,16 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
     MINIO_API_ROOT_ACCESS: "`off` is refused, because the root key always has all rights",
     MINIO_WORM: "`on` is refused. Use object lock instead",
-    MINIO_PROMETHEUS_AUTH_TYPE: "`public` is `--public-metrics`",
-    MINIO_API_CORS_ALLOW_ORIGIN: "the web pages that may use S3 (default: all)",
+    MINIO_PROMETHEUS_AUTH_TYPE: "`public` has the effect of `--public-metrics`",
+    MINIO_API_CORS_ALLOW_ORIGIN: "the CORS origins that may use S3 (default: all)",
   },
   "Importing from another service": {
     "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN": "the keys with which `qdfs import` signs its requests",
     "AWS_REGION AWS_DEFAULT_REGION": "the region of the other service",
     "AWS_ENDPOINT_URL_S3 AWS_ENDPOINT_URL": "where `s3://BUCKET` is, if not at Amazon",
     AWS_CA_BUNDLE: "a PEM file with the certificate authorities to trust for the other service, instead of the usual ones",
-    "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE": "the profile that has what the variables lack, and its files",
+    "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE":
+      "the AWS profile that supplies any settings missing from the variables above, and the files that define it",
   },
   Traces: {
     "OTEL_EXPORTER_OTLP_ENDPOINT OTEL_EXPORTER_OTLP_TRACES_ENDPOINT":
@@ -66,7 +68,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS": "headers for the collector, as in `x-api-key=SECRET`",
     "OTEL_EXPORTER_OTLP_PROTOCOL OTEL_EXPORTER_OTLP_TRACES_PROTOCOL": "`grpc` gets a warning, because traces are sent over HTTP",
     "OTEL_TRACES_SAMPLER OTEL_TRACES_SAMPLER_ARG": "which traces to record",
-    "OTEL_SERVICE_NAME OTEL_RESOURCE_ATTRIBUTES": "what the process calls itself",
+    "OTEL_SERVICE_NAME OTEL_RESOURCE_ATTRIBUTES": "the service name and attributes of the process in traces",
     "OTEL_SDK_DISABLED OTEL_TRACES_EXPORTER": "`true` in the first, or `none` in the second, turns traces off",
     TRACEPARENT: "the trace that a command is part of",
   },
@@ -79,7 +81,7 @@ export const DESCRIBED_VARIABLES: readonly string[] = Object.values(GROUPS)
 export function environmentPage(): readonly Block[] {
   return [
     ["# Environment variables"],
-    wrap("Most [flags of a server](commands.md#servers) have a variable. These are the others."),
+    wrap("Most [flags of a server](commands.md#servers) can be set by a variable. This page lists all other variables."),
     ...Object.entries(GROUPS).flatMap(([title, variables]) => [
       [`## ${title}`],
       markdownTable(

@@ -40,36 +40,36 @@ const time = (ms: number): string => formatDuration(ms).replace(".0 ", " ");
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Files: {
     "a path, in UTF-8": `${count(PATH_BYTES_MAX)} bytes`,
-    "a file whose size is known when its put begins": size(FILE_BYTES_MAX),
-    "a file from a pipe, with the default size of chunks": size(CHUNKS_MAX * CHUNK_BYTES_DEFAULT),
-    "a file that is stored without chunks": size(INLINE_BYTES_MAX),
+    "a file whose size is known when its upload begins": size(FILE_BYTES_MAX),
+    "a file from a pipe, with the default chunk size": size(CHUNKS_MAX * CHUNK_BYTES_DEFAULT),
+    "a small file, which is stored in the database instead of in chunks": size(INLINE_BYTES_MAX),
     "the metadata of a version, keys and values together": size(METADATA_BYTES_MAX),
-    "its HTTP headers and tags together": size(HEADERS_BYTES_MAX),
-    "changes that wait for one file; more are refused with `OVERLOADED`": count(FILE_QUEUE_MAX),
+    "the HTTP headers and tags of a version together": size(HEADERS_BYTES_MAX),
+    "queued writes to one file; more are refused with `OVERLOADED`": count(FILE_QUEUE_MAX),
     "how long an unfinished upload is kept": time(UPLOAD_KEPT_MS),
-    "the time for an operation, by default": time(OPERATION_BUDGET_MS),
+    "the default timeout of an operation": time(OPERATION_BUDGET_MS),
   },
   S3: {
     "an object that is uploaded in one request": size(FILE_BYTES_MAX),
     // The last chunk of each part is not full. In the worst case, that wastes one chunk in four.
     "an object that is uploaded in parts": `${(FILE_BYTES_MAX * 0.75) / 2 ** 40} TiB`,
-    "gaps among the versions of one key; with more, delete versions in order, from the oldest or the newest":
+    "gaps that deleted versions leave in the history of one key; at the limit, delete versions in order, from the oldest or the newest":
       count(ARCHIVED_RANGES_MAX),
     "parts of a multipart upload": count(PARTS_MAX),
     "how long a presigned URL with signature version 4 is valid; version 2 has no limit": time(S3_PRESIGNED_SEC_MAX * 1000),
     "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),
     "how long an upload may send nothing": time(S3_SILENT_MS),
-    "headers of a request; each metadata entry is one": count(S3_HEADERS_MAX),
+    "headers of a request; each metadata entry counts as a header": count(S3_HEADERS_MAX),
     "how long a connection may be idle": time(S3_IDLE_MS),
     "how long a request waits for memory before it gets SlowDown": time(REQUEST_MEMORY_WAIT_MS),
     "with N = 1, how long a request waits for a DataNode that does not answer": time(S3_SOLE_REPLICA_MS),
   },
   Clusters: {
     "copies of a file (N)": count(REPLICAS_MAX),
-    "partitions, always": count(PARTITIONS),
+    "partitions (a fixed number)": count(PARTITIONS),
     "tokens, access keys and revoked keys together": count(ACCOUNTS_MAX),
     "S3 users, groups, named policies and service accounts, each": count(USERS_MAX),
-    "all of these together, compressed": size(USERS_BYTES_MAX),
+    "the compressed size of all users, groups, named policies and service accounts": size(USERS_BYTES_MAX),
     "policies attached to one user or group": count(ATTACHED_POLICIES_MAX),
     "the weight of a DataNode": count(NODE_WEIGHT_MAX),
     "the name of a zone": `${count(ZONE_CHARS_MAX)} characters`,
@@ -82,7 +82,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 export function limitsPage(): readonly Block[] {
   return [
     ["# Limits"],
-    wrap(`See also the [defaults of flags](commands.md), [what qdfs does not do](../../README.md#what-it-does-not-do), and the
+    wrap(`These are the fixed limits of qdfs.
+      See also the [defaults of flags](commands.md), [what qdfs does not do](../../README.md#what-it-does-not-do), and the
       [known limits of a cluster](capacity.md#known-limits).`),
     ...Object.entries(GROUPS).flatMap(([title, limits]) => [
       [`## ${title}`],

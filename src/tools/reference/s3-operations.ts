@@ -34,15 +34,16 @@ export function s3OperationsPage(): readonly Block[] {
     ]);
   return [
     ["# S3 operations"],
-    wrap(`A gateway also takes presigned URLs, uploads from forms and CORS preflights. [S3 compatibility](s3-compatibility.md)
+    wrap(`This page lists the operations of the S3 API that a gateway supports, and those that it refuses. A gateway also
+      accepts presigned URLs, uploads from HTML forms and CORS preflight requests. [S3 compatibility](s3-compatibility.md)
       lists the differences from Amazon S3.`),
     ["## Served"],
     markdownTable(["operation", "request", "parameters and headers that it takes"], rows),
     GROUPS.flatMap(([name, words]) => wrap(`* The ${name} are ${words.map(shown).join(", ")}.`)),
     ["## Served with a fixed answer"],
-    wrap(`These settings cannot be changed, so every bucket answers as one that has never had them:
+    wrap(`These operations read settings that cannot be changed in qdfs. They answer as if the setting had never been made:
       ${Object.keys(OPERATIONS).filter(isFixed).join(", ")}.`),
     ["## Refused"],
-    wrap(`These get 501: ${refused.join(", ")}.`),
+    wrap(`These operations fail with the status 501 (Not Implemented): ${refused.join(", ")}.`),
   ];
 }

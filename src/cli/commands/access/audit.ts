@@ -22,9 +22,9 @@ class AuditShowCommand extends ClientCommand {
     details: `
       Shows who did what, from which address, and with which outcome.
 
-      Each change has its own line. Denied requests and reads are aggregated for a second: identical ones share a line, and beyond
-      20 different denials, the others are only counted. qdfs commands do not ask a server for directories outside their token's
-      prefixes, so such attempts are logged only if somebody makes them with another program.
+      Each change has its own line. Denied requests and reads are aggregated for a second: identical requests share a line. If a
+      second has more than 20 different denials, the rest are only counted. qdfs commands do not ask a server for directories
+      outside their token's prefixes, so such attempts are logged only if somebody makes them with another program.
 
       Gateways add the changes and refusals of S3 and the web console, with the client's address and access key.
       docs/operations/audit.md describes these entries and their limits.
@@ -74,10 +74,10 @@ class AuditVerifyCommand extends ClientCommand {
     details: `
       Detects whether lines of the audit logs were changed, removed, added or reordered, and exits with code 11 if so.
 
-      Each second of a log ends with a hash of everything before it. The leading SuperNode records the hashes of the other servers
-      every ten seconds, so that nobody can rewrite their logs. To protect against the SuperNode's operator as well, run each
-      SuperNode with --audit-anchor. It then sends its latest hash elsewhere every minute, and --anchors FILE compares the log with
-      the hashes that arrived there.
+      After the entries of each second, a server writes a hash of its whole log so far. The leading SuperNode records the hashes
+      of the other servers every ten seconds, so that nobody can rewrite their logs. To protect against the SuperNode's operator
+      as well, run each SuperNode with --audit-anchor. The SuperNode then sends its latest hash to a URL or a file every minute,
+      and --anchors FILE compares the log with the hashes that arrived there.
 
       Whoever controls a server can still delete the oldest lines, and claim that the log was too large. The command therefore shows
       when lines were last removed.

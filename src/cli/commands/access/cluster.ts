@@ -22,8 +22,8 @@ class ClusterAddCommand extends QdfsCommand {
   static override paths = [["cluster", "add"]];
   static override usage = Command.Usage({
     details: `
-      Saves the addresses of a cluster under a name, and replaces any that were saved under it. The first saved cluster
-      becomes the default for commands that name none.
+      Saves the addresses of a cluster under a name, and replaces any addresses that the name had before. The first saved
+      cluster becomes the default for commands that name none.
     `,
     examples: [["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"]],
   });

@@ -16,9 +16,9 @@ export class LoginCommand extends QdfsCommand {
       Saves a token on this machine, so that all later commands use its cluster. The first SuperNode of a secure cluster prints
       the token of its administrator. Other users get their tokens from \`qdfs token create\`.
 
-      The cluster gets the name NAME, or "main" (see \`qdfs help cluster\`). If you are logged in to another cluster as "main",
-      that one keeps its name and its token, and the new one is "main-2". \`qdfs cluster rm NAME\` logs out, and deletes the
-      saved token.
+      The cluster is saved as NAME, by default as "main" (see \`qdfs help cluster\`). If you are logged in to another cluster as
+      "main", that cluster keeps its name and its token, and the new cluster is saved as "main-2". \`qdfs cluster rm NAME\` logs
+      out, and deletes the saved token.
     `,
     examples: [
       ["Use a secure cluster", "$0 login qdfs1-…@10.0.0.9:7000"],

@@ -30,7 +30,8 @@ class SecuritySecureCommand extends ClientCommand {
       If you have replaced the cluster's keys because they may be compromised (see \`qdfs help recovery\`), this command revokes the
       old ones. S3 users keep their names, groups and policies, but need new secret keys unless you give --keep-user-secrets.
 
-      S3 users from the time when the cluster was open are listed, and stay out of force until \`qdfs user adopt\` confirms them.
+      S3 users that were added while the cluster was open lose their access, because anybody could have added them. The command
+      lists these users, and \`qdfs user adopt\` gives them access again.
     `,
     examples: [["Require a token from every client", "$0 security secure"]],
   });

@@ -20,7 +20,7 @@ export class TokenCredentialCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Derives a credential for the gRPC service Files from the token that you use. It allows only file operations, within the
-      rights of that token. It ends after --ttl, or as soon as the token expires or is revoked.
+      rights of that token. The credential expires after --ttl, or as soon as the token expires or is revoked.
 
       The credential goes to standard output. Standard error gets what a client needs for TLS: the certificate of the cluster's CA,
       and the TLS name of each server. With --json, all of it is in one object.

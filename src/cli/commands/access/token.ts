@@ -21,9 +21,9 @@ class TokenCreateCommand extends CreateAccountCommand {
       Creates a token for a user, a service or new DataNodes. It is shown only once. Use it with \`qdfs login TOKEN\`, or in place of
       an address: in QDFS_SUPERNODE or --supernode.
 
-      A reader can read files, a writer can also change them, and an admin can also manage the cluster. --prefix limits readers and
-      writers to directories. \`qdfs s3\` needs a token with the role gateway, with which it does only what the access key of each
-      request allows. With --node, the token only lets new DataNodes join, and expires after an hour.
+      A reader can read files, a writer can also change them, and an admin can also manage the cluster. --prefix limits readers
+      and writers to directories. \`qdfs s3\` needs a token with the role gateway, with which the gateway does only what the
+      access key of each request allows. With --node, the token only lets new DataNodes join, and expires after an hour.
 
       With --s3, the command creates an S3 access key instead, as \`qdfs key create\` does. The flags for S3 keys need --s3.
     `,
@@ -72,7 +72,7 @@ class TokenLsCommand extends ClientCommand {
   static override paths = [["token", "ls"]];
   static override usage = Command.Usage({
     details: `
-      Lists all tokens and S3 access keys without their secrets, and when each was last used, to about an hour.
+      Lists all tokens and S3 access keys without their secrets. The time of the last use is accurate to about an hour.
     `,
     examples: [["List the tokens", "$0 token ls"]],
   });

@@ -19,9 +19,11 @@ export class CpCommand extends TwoPathsCommand {
       Copies A to B, as a new version of B. The copy of a large file shares its chunks, so it takes little time and space. If B
       ends with / or is a directory, the copy goes into it under the name of A.
 
-      With -r, symbolic links are copied as links. Without it, their targets are copied, and A@3 means version 3.
+      With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
+      version 3 of A.
 
-      With --at, it copies A as it was at that time, without public ACLs. The copy stays when the old versions of A expire.
+      With --at, the command copies A as it was at that time, without public ACLs. The copy stays when the old versions of A
+      expire.
     `,
     examples: [
       ["Copy to another name", "$0 cp /report.pdf /report-2024.pdf"],

@@ -49,8 +49,8 @@ export class DiffCommand extends ClientCommand {
       A path that begins with / is in the cluster, and any other path is local. If one path is written as qdfs:/PATH or
       NAME:/PATH, as for sync, the other one is local even if it begins with /.
 
-      For files with the same content, it says on standard error if one side lacks content types, headers, metadata, tags, locks,
-      ACLs or owners that the other has in its cluster. Earlier versions and bucket settings are not compared.
+      If two files have the same content, but only one of them has a content type, headers, metadata, tags, a lock, an ACL or an
+      owner, the command says so on standard error. Earlier versions and bucket settings are not compared.
 
       The exit code is 0 if the content is the same, and 11 if it differs. Any other code means that the comparison failed (see
       \`qdfs help exit-codes\`).

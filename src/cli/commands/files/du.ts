@@ -25,13 +25,14 @@ export class DuCommand extends ClientCommand {
       With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
       erasure-coded.
 
-      Old versions and the trash are shown separately, with their logical sizes. The trash has all deleted files, also in a
-      bucket with versioning or --keep. "moved" is what the old names of moved files share with their new names.
+      Old versions and the trash are shown separately, with their logical sizes. All deleted files count as trash, even in a
+      bucket with versioning or --keep. "moved" is the size of the versions that moved files have left at their old names. These
+      versions share their data with the new names.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
       minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can share chunks,
-      so less space may be freed than the sizes say. \`qdfs purge\` frees it now.
+      so less space may be freed than the sizes say. \`qdfs purge\` frees the space immediately.
     `,
     examples: [
       ["Show the usage of the whole cluster", "$0 du"],

@@ -34,15 +34,16 @@ export class GetCommand extends ClientCommand {
       its name. The file appears only when it is complete and verified. PATH@V is an earlier version. If PATH is a symbolic
       link, its target is downloaded.
 
-      With PATH alone, the file or directory keeps its name in the current directory. If that name exists there, the command
-      fails, unless --force is given. A target that you name is always replaced.
+      If you give no target, the file or directory is saved under its own name in the current directory. If that name exists
+      there, the command fails, unless --force is given. A target that you name is always replaced.
 
       To resume an interrupted download, run the same command again. Until then, the downloaded part of a large file stays next
-      to the target, in a hidden file whose name ends with .part. With -r and PATH alone, resuming needs --force.
+      to the target, in a hidden file whose name ends with .part. To resume a recursive download that has no target, add
+      --force.
 
-      With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory inside
-      DIR that has the name of PATH. Symbolic links stay links. If the local file system cannot distinguish two names, such as
-      README and readme, the second is skipped, and the command fails.
+      With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, the last part of PATH is
+      appended, so \`get -r /photos copies/\` writes to copies/photos. Symbolic links stay links. If the local file system
+      cannot distinguish two names, such as README and readme, the second is skipped, and the command fails.
     `,
     examples: [
       ["A file into the current directory", "$0 get /docs/report.pdf"],
@@ -56,7 +57,9 @@ export class GetCommand extends ClientCommand {
   });
 
   readonly habitual = habitualFlag("-p,-P,--progress");
-  readonly force = Option.Boolean("-f,--force", false, { description: "with PATH alone, replace local files of the same name" });
+  readonly force = Option.Boolean("-f,--force", false, {
+    description: "if no target is given, replace local files of the same name",
+  });
   readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "download everything under PATH" });
   readonly consistency = consistencyFlag();
   readonly range = Option.String("--range", {

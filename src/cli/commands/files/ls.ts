@@ -36,8 +36,9 @@ export class LsCommand extends ClientCommand {
   static override paths = [["ls"]];
   static override usage = Command.Usage({
     details: `
-      Lists files and directories under each DIR (default: /), in byte order of their paths. The list contains every put that
-      returned before it began. If the SuperNode cannot guarantee that, a warning on stderr says what may be missing.
+      Lists files and directories under each DIR (default: /), in byte order of their paths. The list contains every file whose
+      upload finished before the listing began. If the SuperNode cannot guarantee that, a warning on stderr says what may be
+      missing.
 
       --watch lists a directory again whenever something in it changes. With --json, it prints a line for each entry that is new
       or different. The line of a deleted entry has the field \`gone\`. \`qdfs watch\` shows every version, and can resume where
@@ -61,7 +62,7 @@ export class LsCommand extends ClientCommand {
   });
   readonly newestFirst = Option.Boolean("-t,--newest-first", false, { description: "sort by modification time" });
   readonly node = Option.String("--node", {
-    description: "ID list only files whose versions this DataNode should record, as in dn-2",
+    description: "ID list only files of which this DataNode is a replica, as in dn-2",
   });
   readonly limit = Option.String("--limit", { description: "K list at most this many entries" });
   readonly after = Option.String("--after", { description: "PATH list only entries after this one" });

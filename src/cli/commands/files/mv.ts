@@ -23,8 +23,9 @@ export class MvCommand extends TwoPathsCommand {
 
       The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
 
-      Access belongs to names, too. If the move changes who can read, list, write or delete the files, a warning says so before
-      anything is moved. In a secure cluster, it covers users, keys and tokens only if you have an administrator's token.
+      Permissions depend on the path of a file, and do not move with it. If the move changes who can read, list, write or delete
+      the files, a warning says so before anything is moved. In a secure cluster, the warning covers users, keys and tokens only
+      if you have an administrator's token.
     `,
     examples: [
       ["Rename a file", "$0 mv /draft.txt /final.txt"],

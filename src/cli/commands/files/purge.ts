@@ -23,17 +23,16 @@ export class PurgeCommand extends ClientCommand {
       for the whole cluster. This cannot be undone. The current version of a file always stays: use \`qdfs rm\` to delete files.
       The command also works when the disks are full.
 
-      --trash, --versions and --uploads choose what is purged. Without any of them, it is the trash and the old versions.
-      What a moved file has left at its old name is purged with the old versions, and with the trash once that file
-      is deleted.
-      --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
+      --trash, --versions and --uploads choose what is purged. The default is --trash and --versions. A moved file leaves
+      versions at its old name. --versions purges them, and so does --trash once the moved file has been deleted. --uploads
+      aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
-      Locked versions stay. Buckets that have --keep, or have or had versioning, are skipped unless --versioned names them. The
-      window of --keep then starts at the time of --older, or now, for the whole bucket. A client that is
-      reading a version when it is purged gets an error.
+      Locked versions stay. A bucket is skipped if it keeps its history (\`qdfs bucket set --keep\`) or has ever had versioning,
+      unless you name it with --versioned. After such a purge, the history of the whole bucket reaches back only to the time of
+      --older, or without --older to the time of the purge. A client that is reading a version when it is purged gets an error.
 
-      If a DataNode is down, the others free their space, and the command names it and exits with code 5. Run it again when the
-      DataNode is back. In a secure cluster, it needs the token of an admin.
+      If a DataNode is down, the others free their space, and the command names the missing DataNode and exits with code 5. Run
+      the command again when the DataNode is back. In a secure cluster, purging needs an administrator's token.
     `,
     examples: [
       ["Show what would be deleted in the whole cluster", "$0 purge / --dry-run"],

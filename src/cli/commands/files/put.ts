@@ -33,14 +33,14 @@ export class PutCommand extends ClientCommand {
       name. Without PATH, a single FILE or DIR keeps its name in the top directory. Several files need a PATH, as in
       \`qdfs put *.txt /\`.
 
-      With -r, the contents of DIR go under PATH, next to any existing files. If PATH ends with /, they go into a directory
-      inside PATH that has the name of DIR. Empty directories, symbolic links, modification times and permission bits are kept.
-      Hard links become separate files; devices, sockets and pipes are skipped, and the last line says so. A file that changes
-      while it is being read is not stored.
+      With -r, the contents of DIR go under PATH, next to any existing files. If PATH ends with /, the name of DIR is appended,
+      so \`put -r photos /archive/\` writes to /archive/photos. Empty directories, symbolic links, modification times and
+      permission bits are kept. Hard links become separate files; devices, sockets and pipes are skipped, and the last line says
+      so. A file that changes while it is being read is not stored.
 
       Owners are not stored: a file belongs to the user who downloads it. So \`get\` and \`sync\` never restore the setuid and
       setgid bits, because such a program would run with the privileges of that user. To store a whole system, make an archive,
-      as below.
+      as in the examples.
 
       With -r, or if there are several files, those whose content is unchanged are skipped. To update their times and permission
       bits, too, use \`qdfs sync\`.

@@ -28,11 +28,12 @@ export class RestoreCommand extends ClientCommand {
 
       With -r, it undeletes every deleted file below a directory. With -r and --at, it rolls every file below the directory back
       to that point in time. Files that were created later stay, unless you add --delete. To resume after an interruption, run
-      the same command again; --at must then be an absolute time. A file that somebody writes meanwhile is left alone, and a
-      public ACL is not revived.
+      the same command again; --at must then be an absolute time. A file that somebody writes meanwhile is left alone, and
+      public ACLs are not restored.
 
-      --delete deletes nothing unless everything was restored. It also spares each file that may be the only copy of one that
-      had another name then. --force accepts missing history and deletes such files, but still stops after other failures.
+      --delete deletes nothing unless everything was restored. It also keeps any newer file that may be the only copy of an old
+      file, for example because the old file was renamed and its history has expired. With --force, such files are deleted too,
+      and missing history does not prevent the deletion. Any other failure still does.
     `,
     examples: [
       ["List the versions", "$0 versions /notes.txt"],

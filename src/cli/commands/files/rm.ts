@@ -23,7 +23,8 @@ export class RmCommand extends ClientCommand {
     details: `
       Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, and \`qdfs restore PATH\`
       undeletes one. --discard permanently deletes a single version, for example one that contains a secret. If that was the
-      current version, the previous one becomes current. In a bucket with --keep, the window then starts again.
+      current version, the previous one becomes current. If the bucket keeps its history (\`qdfs bucket set --keep\`), you can
+      then no longer view the bucket as it was before the discard.
 
       PATH is not treated as a glob pattern if a file or directory has exactly this name, even in the trash, or if you use
       --discard.

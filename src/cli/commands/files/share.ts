@@ -21,9 +21,9 @@ export class ShareCommand extends ClientCommand {
       Give the gateway's address as the recipients will reach it. The address is part of the signature, so it cannot be changed
       afterwards.
 
-      The link is signed with the S3 key in QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY. Without them, an open cluster uses the
-      key of its gateways, and a secure one AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A single link cannot be revoked, but it
-      stops working when its key is revoked.
+      The link is signed with the S3 key in QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY. If these are not set, the command uses
+      the gateways' key in an open cluster, and AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in a secure cluster. A single link
+      cannot be revoked, but it stops working when its key is revoked.
     `,
     examples: [
       ["A link for a day", "$0 share /photos/cat.jpg --endpoint-url http://10.0.0.5:9000"],

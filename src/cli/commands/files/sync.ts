@@ -29,9 +29,9 @@ export class SyncCommand extends ClientCommand {
       -r\` needs less time and space, because its copies share chunks.
 
       A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
-      permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
-      only with --checksum, which compares them and the content instead of times. Files without a modification time are
-      always compared by content.
+      permission bits are copied, and the cluster keeps no new version. With --checksum, the command compares content and
+      permission bits instead of times. Without that flag, it does not notice a file in which only the permission bits have
+      changed. Files without a modification time are always compared by content.
 
       Between clusters, files keep their content type, headers, metadata, tags and ETag. A local copy has none of these, and no
       copy has locks, ACLs, owners, earlier versions, bucket settings, users or keys. The command says what the copy lacks.
@@ -46,8 +46,9 @@ export class SyncCommand extends ClientCommand {
       case, the second is skipped, and the command fails.
 
       Patterns have the syntax of .gitignore. Excluded files are neither copied nor deleted. With --include alone, only matching
-      files are synchronized. Beside --exclude, --include only brings back excluded files. A pattern that cannot work, such as
-      ./uploads for /uploads, gets a warning. If it was meant to protect files from --delete, the command changes nothing and fails.
+      files are synchronized. Together with --exclude, --include makes exceptions to the exclusions. The command warns of a
+      pattern that can never match, such as ./uploads in place of /uploads. If that pattern was meant to protect files from
+      --delete, the command changes nothing and fails.
     `,
     examples: [
       ["Back up a directory", "$0 sync photos qdfs:/photos"],

@@ -12,9 +12,10 @@ export class TrashCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Lists deleted files under DIR (default: /), each with its last version before the deletion. \`qdfs restore PATH\`
-      undeletes it, and \`qdfs purge\` empties the trash.
+      undeletes a file, and \`qdfs purge\` empties the trash.
 
-      A moved file is not in the trash. Its versions stay at its old name for as long, and can be restored in the same way.
+      A moved file is not in the trash. Its versions stay at its old name for as long as deleted files stay in the trash, and
+      can be restored in the same way.
     `,
     examples: [
       ["All deleted files", "$0 trash"],

@@ -20,7 +20,8 @@ interface Branch {
 export class TreeCommand extends ClientCommand {
   static override paths = [["tree"]];
   static override usage = Command.Usage({
-    details: "Shows what is below a directory (default: /). Each directory has the number and size of all files below it.",
+    details:
+      "Shows what is below a directory (default: /). Each directory is shown with the number and size of all files below it.",
     examples: [["Two levels", "$0 tree --depth 2 /photos"]],
   });
 

@@ -26,16 +26,18 @@ export class BackupCommand extends ClientCommand {
       settings, users, policies and S3 keys. \`qdfs restore-backup --from\` brings them back. TARGET is a local directory, or a
       bucket of another S3 service with an optional prefix, whose URL and credentials are given as for \`qdfs import\`.
 
-      The first run needs --init, which creates the backup, and the key file unless it exists. Keep a copy of the key elsewhere.
-      Each run adds a generation and copies only what has changed. After an interruption, the next run continues.
+      The first run needs --init, which creates the backup, and also the key file if that does not exist. Keep a copy of the key
+      elsewhere. Each run adds a generation, which is a state of the store that you can restore, and copies only what has
+      changed. After an interruption, the next run continues.
 
       After exit code 0, the generation holds every file that existed throughout the run. A file that is renamed meanwhile can be
       missed. The trash, old versions outside of S3 versioning, unfinished uploads and tokens are not saved. If a file cannot be
       read, the run names it, saves the rest, and exits with 11.
 
       A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. If half of a
-      bucket was deleted or replaced, the generation before that is pinned until you back up with --accept. --expire does the
-      same deletion without a backup, to make room on a full target.
+      bucket was deleted or replaced, the last generation before that loss is pinned: it does not expire until you confirm the
+      change by a backup with --accept. --expire deletes the old generations without making a backup, which frees space on a
+      full target.
 
       --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that
       content again.
@@ -59,12 +61,18 @@ export class BackupCommand extends ClientCommand {
   readonly verify = Option.String("--verify", { description: "TARGET read this backup and check it for damage" });
   readonly expire = Option.String("--expire", { description: "TARGET only delete the old generations of this backup" });
   readonly backupKey = backupKeyFlag();
-  readonly init = Option.Boolean("--init", false, { description: "create the backup in an empty TARGET, and then run it" });
-  readonly plain = Option.Boolean("--plain", false, { description: "use no key; the backup then exposes all files and secrets" });
+  readonly init = Option.Boolean("--init", false, {
+    description: "create the backup in an empty TARGET, and save the first generation",
+  });
+  readonly plain = Option.Boolean("--plain", false, {
+    description: "do not encrypt the backup; whoever can read it then sees all files and secrets",
+  });
   readonly keep = Option.String("--keep", {
     description: `DURATION delete generations after this long (default: ${BACKUP_KEEP_DEFAULT})`,
   });
-  readonly adopt = Option.Boolean("--adopt", false, { description: "continue the backup of a cluster that this one replaces" });
+  readonly adopt = Option.Boolean("--adopt", false, {
+    description: "continue a backup that another cluster began, if this cluster replaces that one",
+  });
   readonly accept = Option.Boolean("--accept", false, {
     description: "confirm that large deletions were intended, so that pinned generations can expire",
   });

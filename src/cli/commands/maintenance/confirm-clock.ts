@@ -22,16 +22,18 @@ export class ConfirmClockCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       In a cluster of one or two machines, a large jump of the clock does not count towards the age of data or the end of object
-      locks, because the clock may be wrong. \`qdfs doctor\` reports such jumps. If the clock is wrong, set it. If it is right,
-      this command makes the skipped time count. It first says what will expire, which is then deleted.
+      locks, because the clock may be wrong. \`qdfs doctor\` reports such jumps. If the clock is wrong, set it. If the clock is
+      right, run this command to make the skipped time count. The command shows what expires as a result, and the cluster then
+      deletes that data. Use --dry-run to look first.
 
-      DATE is today's date, with or without the time. A server whose clock is more than a day from it refuses.
+      DATE is today's date, with or without the time. A server refuses the confirmation if its clock differs from DATE by more
+      than a day.
     `,
     examples: [["The server was off for half a year", "$0 confirm-clock 2027-06-30"]],
   });
 
   readonly date = Option.String({ name: "DATE" });
-  readonly dryRun = Option.Boolean("--dry-run", false, { description: "Only say what would expire" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "only show what would expire" });
 
   override async run(output: Output): Promise<Exit> {
     const timeMs = parseDate(this.date);

@@ -7,11 +7,12 @@ export class ConfirmRestoreCommand extends ClientCommand {
   static override paths = [["confirm-restore"]];
   static override usage = Command.Usage({
     details: `
-      A server with one DataNode that finds its directory rolled back, as after the restore of a file backup, continues with that
-      data. It pauses lifecycle rules, the expiry of the trash and the deletion of unreferenced chunks until you run this command.
+      Confirms that you have restored a server's data directory on purpose. When a server with one DataNode finds that its
+      directory was replaced by an older copy, it serves that data. To protect the restored files, it pauses lifecycle rules,
+      the expiry of the trash and the deletion of unreferenced chunks until you run this command.
 
-      First check that this is the right backup: \`qdfs doctor\` shows its age. Revoke the keys and users again that you have
-      revoked since the backup. After this command, everything that has expired in the meantime is deleted.
+      First check that this is the right backup: \`qdfs doctor\` shows its age. Keys and users that you revoked after the backup
+      work again, so revoke them once more. After this command, everything that has expired in the meantime is deleted.
     `,
     examples: [["The restored data is what you expected", "$0 confirm-restore"]],
   });

@@ -47,10 +47,10 @@ class QuorumSetCommand extends ClientCommand {
       followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused,
       and so are additional copies that do not fit on the disks. w=2,r=2, or just 2, keeps the current N.
 
-      The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, it needs
-      both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes, such as a larger W or a smaller R,
-      scan all files first. If N grows, files are also copied to more DataNodes. --dry-run also estimates the read and write
-      latency, from the current round-trip times between the DataNodes.
+      The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, its reads
+      and writes need both the old and the new quorum. Reads and writes continue, and no acknowledged write is lost. Some
+      changes, such as a larger W or a smaller R, scan all files first. If N grows, files are also copied to more DataNodes.
+      --dry-run also estimates the read and write latency, from the current round-trip times between the DataNodes.
 
       The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
       second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.

@@ -32,16 +32,17 @@ export class RecoverCommand extends ClientCommand {
       Brings a cluster back into service after a permanent loss of quorum, such as two of three machines. Run it on the machine
       of the surviving SuperNode, while the server runs. If you can start one of the lost machines, do that instead.
 
-      The command gives up every server that does not answer. The surviving SuperNode continues alone, and the replication
-      factor is lowered to the number of surviving machines. Writes that had reached only the lost machines are gone, and so are
-      erasure-coded files with too few shards. The command shows what may be lost, and changes nothing without --accept-loss. It
-      refuses while another SuperNode answers, and never gives up the last replicas of a file.
+      The command treats every server that does not answer as permanently lost. The surviving SuperNode continues alone, and the
+      replication factor is lowered to the number of surviving machines. Writes that had reached only the lost machines are
+      gone, and so are erasure-coded files with too few shards. The command shows what may be lost, and changes nothing without
+      --accept-loss. It refuses while another SuperNode answers, and never gives up the last replicas of a file.
 
       The lost machines must not run again with their old data. They stop as soon as they reach a survivor, but until then they
       can act as a second cluster. Machines with empty disks join as new members, and the replication factor then rises again.
 
-      If most or all SuperNodes are lost, but their machines run, use --only-supernodes. It gives up no DataNode and no data. If
-      no SuperNode is left, it rebuilds one on this machine, which needs the cluster secret. Then replace the failed disks.
+      If most or all SuperNodes are lost, but their machines run, use --only-supernodes. The command then keeps all DataNodes
+      and all data. If no SuperNode is left, it rebuilds one on this machine, which needs the cluster secret. Then replace the
+      failed disks.
 
       If you interrupt the command, run it again.
     `,
@@ -54,10 +55,10 @@ export class RecoverCommand extends ClientCommand {
 
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
-    description: "confirm that the silent servers are permanently lost, with the data that only they have",
+    description: "confirm that the servers that do not answer are permanently lost, with the data that only they have",
   });
   readonly onlySuperNodes = Option.Boolean("--only-supernodes", false, {
-    description: "give up only the silent SuperNodes, and keep all DataNodes",
+    description: "give up only the SuperNodes that do not answer, and keep all DataNodes",
   });
 
   protected override readonly mutates = true;

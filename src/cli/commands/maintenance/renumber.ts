@@ -18,11 +18,11 @@ export class RenumberCommand extends QdfsCommand {
   static override usage = Command.Usage({
     details: `
       Moves some or all machines of \`qdfs server\` to new IP addresses or host names. First restart all machines with the new
-      list. Those whose entry has changed then wait. Run this command once, on any of the machines. It returns when all their
-      servers have joined at the new addresses.
+      list. A machine whose address has changed then waits for your confirmation. Run this command once, on any of the machines.
+      It returns when all their servers have joined at the new addresses.
 
-      You confirm that no copies of their disks run at the old addresses. A machine cannot take the old address of another one in
-      the same step.
+      By running the command, you confirm that no server still runs with a copy of these machines' disks at the old addresses. A
+      machine cannot take the old address of another one in the same step.
     `,
     examples: [
       ["Show which machines wait", "$0 renumber --dry-run"],

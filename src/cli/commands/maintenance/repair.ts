@@ -27,7 +27,7 @@ export class RepairCommand extends ClientCommand {
       The cluster is also self-healing: readers report bad copies, DataNodes catch up, and \`qdfs scrub\` finds corruption in
       files that nobody reads.
 
-      Exit code 9 if something could not be repaired, 5 if a DataNode does not answer.
+      The exit code is 9 if something could not be repaired, and 5 if a DataNode does not answer.
     `,
     examples: [
       ["One file, at every replica", "$0 repair /photos/1.jpg"],

@@ -35,9 +35,10 @@ export class ReplaceCommand extends ClientCommand {
       DataNode of the disk, such as dn-3, or the host name of a machine. \`qdfs doctor\` prints the command with the right name.
 
       First mount the new disk at the path of the old one, or start the new machine with the old one's host name and command.
-      \`qdfs server\` does not use an empty directory in place of a member, because the disk may only be unmounted. This command
-      lets it start a new DataNode there, and a new SuperNode if the old one was on that disk. It then removes the old DataNode
-      permanently, like \`qdfs remove --dead\`. Healthy disks are not restarted. The accounts of a replaced machine are revoked.
+      \`qdfs server\` does not start a new DataNode by itself when it finds a known directory empty, because the disk may only
+      be unmounted. This command lets the server start a new DataNode there, and a new SuperNode if the old one was on that
+      disk. The command then removes the old DataNode permanently, like \`qdfs remove --dead\`. The DataNodes of healthy disks
+      are not restarted. The accounts of a replaced machine are revoked.
 
       You confirm that the old disk will never be used again. If data may be lost without it, the command refuses unless you add
       --accept-loss. If you interrupt the command, run it again. After the loss of most machines, use \`qdfs recover\` instead.

@@ -22,13 +22,14 @@ export class RestoreBackupCommand extends ClientCommand {
 
       New buckets get their saved settings and policies, and existing ones keep their own. A store that has never been used also
       gets the saved users and S3 keys, except the root key. The lifecycle rules and notifications of new buckets stay paused
-      until you run the command with --activate. Nothing is written if the destination would protect the files less than the
-      saved store did. See docs/operations/backup.md.
+      until you run the command with --activate. If the destination allows wider access than the saved store did, or lacks its
+      encryption or object lock, nothing is restored unless you add --accept-wider-access. See docs/operations/backup.md.
 
-      With --data, PATH is a file of \`qdfs backup FILE\`, which holds only the state of a SuperNode. It is restored into an empty
-      directory. On its first start, the new SuperNode asks the DataNodes for their newest map (\`qdfs help recovery\`). If they
-      have moved, give it some of their addresses with --recover-from. The backup of an encrypted SuperNode needs --encrypt and
-      the same --key-file. With these flags, the new directory is encrypted, even if the backup is not.
+      With --data, PATH is a file that \`qdfs backup FILE\` has written. Such a file holds only the state of a SuperNode. It is
+      restored into an empty directory. On its first start, the new SuperNode asks the DataNodes for their newest map (\`qdfs
+      help recovery\`). If they have moved, give it some of their addresses with --recover-from. The backup of an encrypted
+      SuperNode needs --encrypt and the same --key-file. With these flags, the new directory is encrypted, even if the backup is
+      not.
     `,
     examples: [
       ["Restore everything", "$0 restore-backup --from /mnt/usb/store --backup-key backup.key"],
@@ -49,9 +50,12 @@ export class RestoreBackupCommand extends ClientCommand {
   readonly into = Option.String("--into", {
     description: "DIR restore the contents of PATH into this directory of the store; a new bucket is private",
   });
-  readonly overwrite = Option.Boolean("--overwrite", { description: "put the saved version on top of files that differ" });
+  readonly overwrite = Option.Boolean("--overwrite", {
+    description: "also restore files that differ, by writing the saved content as a new version",
+  });
   readonly users = Option.Boolean("--users", {
-    description: "restore users and keys into a store that is in use, even revoked ones; --no-users never restores them",
+    description:
+      "restore users and keys even into a store that is in use, including those revoked since the backup; --no-users restores none",
   });
   readonly acceptWiderAccess = Option.Boolean("--accept-wider-access", {
     description: "restore even if the destination is more open than the saved one, or lacks its encryption or object lock",

@@ -25,8 +25,9 @@ export class RetireCommand extends ClientCommand {
       Permanently takes a machine of \`qdfs server\` out of its cluster. The command drains and removes its DataNodes, removes
       its SuperNode, and revokes its accounts. It refuses if the data does not fit on the other machines.
 
-      Afterwards, stop and disable the machine's server. Take it off the list of the other machines, and restart them one after
-      the other. Wipe its disks last: a machine that is still listed joins again if it starts with empty disks.
+      Afterwards, stop and disable the machine's server. Remove its URLs from the \`qdfs server\` command on the other machines,
+      and restart those machines one after the other. Wipe its disks last: a machine that is still listed joins again if it
+      starts with empty disks.
 
       With --dead, you confirm that the machine will never run again with these disks. Its data is re-created from the other
       copies. If you interrupt the command, run it again.

@@ -23,8 +23,8 @@ export class ScrubCommand extends ClientCommand {
       background pass that each DataNode makes once per --scrub-period. Corrupt copies are quarantined, and corrupt and missing
       copies are fetched again from other replicas.
 
-      --until-done returns when everything has been read and all bad copies are repaired. Exit code 9 if something could not be
-      repaired.
+      --until-done returns when everything has been read and all bad copies are repaired. The exit code is 9 if something could
+      not be repaired.
     `,
     examples: [
       ["All DataNodes, in the background", "$0 scrub"],

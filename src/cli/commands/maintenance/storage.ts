@@ -83,9 +83,9 @@ class StorageSetCommand extends ClientCommand {
       stored on a different DataNode. Any K shards are enough to read the chunk. 4+2 takes half the space of three copies, and
       needs six DataNodes. 2+2 needs four, and 2+1 needs three.
 
-      The command first shows how much space the code saves, and which failures it survives. A code is refused if too many shards
-      would share a host or a zone. One that survives fewer disk failures than copies do, or fewer than M, needs --accept-risk.
-      Copies are refused if there is not enough space for them.
+      The command first shows how much space the code saves, and which failures it survives. A code is refused if too many
+      shards would share a host or a zone. A code that survives fewer disk failures than copies do, or fewer than M, needs
+      --accept-risk. A change back to copies is refused if there is not enough space.
 
       With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
       The DataNodes check the parity afterwards. A disk snapshot can lose the files that are written while it is taken.

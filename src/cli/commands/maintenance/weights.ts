@@ -16,12 +16,13 @@ export class WeightsCommand extends ClientCommand {
       Sets the weights of all DataNodes, which decide their shares of the data. The cluster then rebalances in the background.
       \`qdfs nodes\` shows the current weights.
 
-      With the RULE size, disks of unequal size fill evenly, as far as the copies of a file can still go to different machines and
-      disks. The size of a DataNode is that of its file system, or its --capacity. DataNodes that join later get a weight by their
-      size, too, and --weight has no effect. Existing weights never change by themselves, so run the command again after you have
-      resized a disk. A cluster that \`qdfs server\` creates from a list of directories has this rule from the start.
+      With \`qdfs weights size\`, disks of unequal size fill evenly, as far as the copies of a file can still go to different
+      machines and disks. The size of a DataNode is that of its file system, or its --capacity. DataNodes that join later get a
+      weight by their size, too, and --weight has no effect. Existing weights never change by themselves, so run the command
+      again after you have resized a disk. A cluster that \`qdfs server\` creates from a list of directories has this rule from
+      the start.
 
-      With the RULE equal, every weight becomes 1. The --weight of a DataNode applies again from its next start.
+      With \`qdfs weights equal\`, every weight becomes 1. The --weight of a DataNode applies again from its next start.
     `,
     examples: [
       ["Show what weights by size would gain, and how much would move", "$0 weights size --dry-run"],

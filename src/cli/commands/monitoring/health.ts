@@ -16,9 +16,9 @@ export class HealthCommand extends QdfsCommand {
       Checks whether one server is ready, for example as a container's health check or readiness probe. The exit code is 0 if it
       is ready, and 5 if not. The command needs no token, uses no proxy, and does not verify certificates.
 
-      Without a path, the URL is that of an S3 gateway, which is healthy if every file can be written. Without a scheme, both
-      HTTP and HTTPS are tried. Without a URL, the command checks the server that was started with the same QDFS_HEALTH_FILE, or else
-      ${ADDRESS_DEFAULT}.
+      A URL without a path is treated as an S3 gateway, which is healthy if every file can be written. Without a scheme, both
+      HTTP and HTTPS are tried. Without a URL, the command checks the server that was started with the same QDFS_HEALTH_FILE, or
+      else ${ADDRESS_DEFAULT}.
     `,
     examples: [
       ["The gateway on this machine", "$0 health"],

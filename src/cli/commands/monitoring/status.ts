@@ -40,9 +40,9 @@ export class StatusCommand extends ClientCommand {
       are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
       code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
 
-      A store level is shown once a feature is in use that older servers do not support. From then on, no server can be
-      downgraded to an older release. With several SuperNodes, the output names the leader, and says how many more of them may
-      fail before the cluster can no longer be reconfigured.
+      The store level is the version of the stored format. It is shown once the cluster uses a feature that older releases do
+      not support, and servers can then no longer be downgraded to those releases. With several SuperNodes, the output names the
+      leader, and says how many more of them may fail before the cluster can no longer be reconfigured.
 
       --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair,
       rebalancing and garbage collection, with their state and progress.

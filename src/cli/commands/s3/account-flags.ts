@@ -27,7 +27,7 @@ export abstract class CreateAccountCommand extends ClientCommand {
   });
   readonly accessKey = Option.String("--access-key", { description: "KEY import an S3 access key that clients already use" });
   readonly secretKey = Option.String("--secret-key", {
-    description: `SECRET its secret key. Other users of this machine can see it here, but not in ${SECRET_ENV}`,
+    description: `SECRET the secret key for --access-key. Other users can see it in the process list, so prefer ${SECRET_ENV}`,
   });
 
   /** The existing S3 key pair that the user supplied, if any. @throws QdfsError BAD_USAGE */

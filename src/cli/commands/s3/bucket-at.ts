@@ -23,13 +23,15 @@ export class BucketAtCommand extends ClientCommand {
   static override paths = [["bucket", "at"]];
   static override usage = Command.Usage({
     details: `
-      Prints the name of a view: a read-only bucket in which any S3 client finds this bucket as it was at TIME. Nothing is created
-      or copied. TIME is an age such as 2h, a local time such as 2026-12-01T09:00, or now. The name has whole seconds in UTC.
+      Prints the name of a view: a read-only bucket in which any S3 client finds this bucket as it was at TIME. Nothing is
+      created or copied. TIME is an age such as 2h, a local time such as 2026-12-01T09:00, or now. The view's name contains the
+      time in UTC, in whole seconds.
 
-      The time must be in the window that \`qdfs bucket set --keep\` gives the bucket, and the view ends when it leaves that window.
-      Reading a view needs the rights to read versions and to delete objects in the bucket.
+      The bucket must keep its history (\`qdfs bucket set --keep\`). With --keep 30d, TIME must be within the last 30 days, and
+      the view stops working when TIME is more than 30 days ago. Reading a view needs the rights to read versions and to delete
+      objects in the bucket.
     `,
-    examples: [["Name the bucket as it was two hours ago", "$0 bucket at photos 2h"]],
+    examples: [["Get a view of the bucket as it was two hours ago", "$0 bucket at photos 2h"]],
   });
 
   readonly bucket = Option.String({ name: "NAME" });

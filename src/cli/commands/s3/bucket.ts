@@ -32,8 +32,8 @@ import { BucketAtCommand } from "./bucket-at.ts";
 const SETTINGS_HELP = `
   With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.
   A URL that ends with a slash returns the index.html there, so a bucket can host a static website. --public none also removes
-  anonymous access that a policy or an ACL grants, which the list shows as custom. --public read keeps such access, and warns
-  if it lets anybody list or change objects.
+  anonymous access that a policy or an ACL grants, which \`qdfs bucket ls\` shows as custom. --public read keeps such access,
+  and warns if it lets anybody list or change objects.
 
   With --public-acls ignore, the bucket accepts public ACLs, but neither new nor existing ones make anything public. Buckets
   that come from MinIO start with this setting. With --public-acls honor, such ACLs take effect, also for users from MinIO.
@@ -41,8 +41,8 @@ const SETTINGS_HELP = `
   With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
   \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
 
-  With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. Those that it
-  has now are permanently deleted. This cannot be combined with versioning, --keep, object lock or notifications.
+  With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. Its existing
+  trash and old versions are permanently deleted. This cannot be combined with versioning, --keep, object lock or notifications.
 
   With --keep 30d, everything that is deleted or overwritten stays for 30 days, instead of the usual old versions and trash. No S3
   request can delete it, and a full disk does not either. \`qdfs bucket at\` shows the bucket as it was at any time in that window.
@@ -83,7 +83,9 @@ abstract class BucketSettingsCommand extends BucketCommand {
     description: "on|off whether deleted files and old versions are kept for a while",
   });
   readonly quota = Option.String("--quota", { description: "SIZE|off maximum size of the bucket" });
-  readonly keep = Option.String("--keep", { description: "DURATION|off how long the bucket's exact past is kept" });
+  readonly keep = Option.String("--keep", {
+    description: "DURATION|off how long to keep everything that is deleted or overwritten, for point-in-time recovery",
+  });
 
   /** @throws QdfsError BAD_USAGE */
   protected settings(): Settings {
@@ -169,13 +171,13 @@ class BucketSetCommand extends BucketSettingsCommand {
       ["Let everybody read the objects", "$0 bucket set photos --public read"],
       ["Keep all versions", "$0 bucket set photos --versions on"],
       ["Keep nothing that is deleted or overwritten", "$0 bucket set cache --trash off"],
-      ["Keep the exact past of the last 30 days", "$0 bucket set photos --keep 30d"],
+      ["Keep the complete history of the last 30 days", "$0 bucket set photos --keep 30d"],
       ["Limit the size", "$0 bucket set photos --quota 500GiB"],
     ],
   });
 
   readonly restartWindow = Option.Boolean("--restart-window", false, {
-    description: "treat only the past from now on as exact, for example after a rollback; deletes nothing",
+    description: "let the history of --keep start now, because it may have gaps, for example after a rollback; deletes nothing",
   });
 
   override async run(output: Output): Promise<Exit> {
@@ -197,12 +199,13 @@ class BucketAccessCommand extends BucketCommand {
   static override usage = Command.Usage({
     details: `
       Lists who can reach a bucket, and by which policy, ACL or role: everybody, groups, users, service accounts, S3 keys and
-      tokens. It asks the same code as a gateway. In a secure cluster, it needs an administrator's token.
+      tokens. The command evaluates permissions exactly as a gateway does. In a secure cluster, it needs an administrator's
+      token.
 
-      A grant is listed if it applies to any possible object. Conditions are shown and assumed to be satisfiable, except those on
-      the caller's name, which are evaluated. What everybody may do is not repeated for each user. A group shows what a new
-      member would get. Sessions and presigned URLs count as the key that made them. With --json, each line is one grant with all
-      its actions. The command fails if it cannot make a complete list.
+      A grant is listed if it applies to any possible object. Conditions on the caller's name are evaluated. A grant with any
+      other condition is listed with that condition, as if it were met. What everybody may do is not repeated for each user. A
+      group shows what a new member would get. Sessions and presigned URLs count as the key that made them. With --json, each
+      line is one grant with all its actions. The command fails if it cannot make a complete list.
 
       An OpenID Connect provider is listed with each policy that its tokens can select, until \`qdfs user revoke --forget\`.
     `,
@@ -254,7 +257,7 @@ class BucketRmCommand extends BucketCommand {
 export const BUCKET_COMMANDS: CommandGroup = {
   details: `
     Every top-level directory is an S3 bucket. These commands manage buckets and their settings: anonymous access, versioning,
-    the kept past, trash and quota.
+    point-in-time history, trash and quota.
   `,
   examples: [
     ["List the buckets", "$0 bucket ls"],
@@ -265,7 +268,7 @@ export const BUCKET_COMMANDS: CommandGroup = {
     { name: "bucket ls", summary: "list the buckets and their settings", command: BucketLsCommand },
     { name: "bucket create", summary: "create a bucket", command: BucketCreateCommand },
     { name: "bucket set", summary: "change the settings of a bucket", command: BucketSetCommand },
-    { name: "bucket at", summary: "name a read-only view of a bucket as it was", command: BucketAtCommand },
+    { name: "bucket at", summary: "print the name of a read-only view of a bucket's past", command: BucketAtCommand },
     { name: "bucket access", summary: "list who can reach a bucket", command: BucketAccessCommand },
     { name: "bucket rm", summary: "delete an empty bucket", command: BucketRmCommand },
   ],

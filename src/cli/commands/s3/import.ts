@@ -11,8 +11,8 @@ export class ImportCommand extends ClientCommand {
     details: `
       Migrates a bucket from another S3 service, such as MinIO, with versions, metadata, tags and ETags. URL is
       https://HOST[:PORT]/BUCKET, the same with http://, or s3://BUCKET for a bucket at --endpoint-url, at AWS_ENDPOINT_URL, or
-      else at Amazon. A name after s3:// that has a dot or a port, or is that of a known machine, is a host with TLS. TARGET is
-      the directory for the objects (default: /BUCKET).
+      else at Amazon. If the name after s3:// has a dot or a port, or is the name of a known machine, it is treated as an HTTPS
+      host instead of a bucket. TARGET is the directory for the objects (default: /BUCKET).
 
       To copy only some objects, add the prefix of their names. With BUCKET/2025/, the contents of that directory are copied
       into TARGET. With BUCKET/2025, all objects with that prefix are copied, such as 2025/a and 2025.txt.
@@ -23,24 +23,28 @@ export class ImportCommand extends ClientCommand {
       If the source bucket has versioning, it is enabled for the bucket of TARGET, too, and the versions are copied in their
       order, with their locks. Lifecycle rules are copied last, unless the bucket has its own.
 
-      By default, versions get the time of the import and new IDs, and the bucket is private. --preserve keeps more. times: the
-      times of versions, from which lifecycle rules then count, so they may delete objects at once. ids: the old version IDs
-      still work, although listings show new ones. policy: the bucket's policy, which may make it public. quota: MinIO's quota.
-      tags: the tags of the bucket. With times, the servers cannot be downgraded to a release before 0.3.0 any more.
+      By default, versions get the time of the import and new IDs, and the bucket is private. --preserve takes a list of what
+      else to keep:
+      * times: the times of versions. Lifecycle rules then count from these times, so they may delete objects at once. The
+        servers can no longer be downgraded to a release before 0.3.0.
+      * ids: the old version IDs. They still work in requests, although listings show new IDs.
+      * policy: the bucket's policy, which may make the bucket public.
+      * quota: MinIO's quota.
+      * tags: the tags of the bucket.
 
       Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
       little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
-      later, because it overwrites newer objects in the cluster.
+      once your programs write to qdfs, because it would overwrite their newer objects.
 
-      --delete asks the other service about each file before it deletes any. It deletes nothing if the listing was broken or
-      empty, or if an object could not be copied.
+      Before --delete deletes anything, it checks with the other service that each of those objects is really gone. It deletes
+      nothing if the listing was broken or empty, or if an object could not be copied.
 
       Instead of a URL, you can name the data directory of a single-drive MinIO that is stopped. All its buckets are then
       checked and copied, with everything that --preserve keeps, and so are its users. --dry-run needs no cluster for that.
 
-      A copy of MinIO's directory with --leave-out records the objects that stay behind. --left-out fetches exactly those from the
-      running MinIO, for all buckets or for the one in URL. It skips every object that was written or deleted here since, so you
-      can run it while your programs use the cluster.
+      If you copy MinIO's directory with --leave-out, qdfs records the objects that it could not copy. --left-out later fetches
+      exactly those objects from the running MinIO, for all buckets or for the one in URL. It skips every object that was
+      written or deleted here since, so you can run it while your programs use the cluster.
     `,
     examples: [
       ["Copy a bucket from a MinIO server", "$0 import http://10.0.0.7:9000/photos"],
@@ -48,7 +52,7 @@ export class ImportCommand extends ClientCommand {
       ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
       ["See what MinIO's directory holds, and what cannot be copied", "$0 import --dry-run /old/minio"],
-      ["Fetch the objects that a move has left out", "$0 import --left-out http://10.0.0.7:9100"],
+      ["Fetch the objects that a migration has left out", "$0 import --left-out http://10.0.0.7:9100"],
     ],
   });
 
@@ -60,7 +64,7 @@ export class ImportCommand extends ClientCommand {
     description: "LIST also keep these, separated by commas: times, ids, policy, quota, tags, or all",
   });
   readonly leaveOut = Option.Boolean("--leave-out", false, {
-    description: "copy MinIO's directory although some of it cannot be copied; the users that this concerns are disabled",
+    description: "copy MinIO's directory although some of it cannot be copied; affected users are disabled",
   });
   readonly leftOut = Option.Boolean("--left-out", false, {
     description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",

@@ -53,7 +53,8 @@ class KeyLsCommand extends ClientCommand {
   static override paths = [["key", "ls"]];
   static override usage = Command.Usage({
     details: `
-      Lists the S3 access keys without their secret keys. A secure cluster also shows when each was last used, to about an hour.
+      Lists the S3 access keys without their secret keys. A secure cluster also shows when each was last used, accurate to about
+      an hour.
     `,
     examples: [["List the keys", "$0 key ls"]],
   });
@@ -75,7 +76,7 @@ class KeyRevokeCommand extends ClientCommand {
 
   readonly name = Option.String({ name: "NAME" });
   readonly force = Option.Boolean("--force", false, {
-    description: "revoke the account s3-users although all S3 users lose their secret keys",
+    description: "revoke the internal account s3-users, although all S3 users then lose their secret keys",
   });
 
   override async run(output: Output): Promise<Exit> {

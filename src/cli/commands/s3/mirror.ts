@@ -26,9 +26,9 @@ class MirrorRunCommand extends ClientCommand {
     details: `
       Copies a bucket from another cluster or S3 service, and keeps the copy up to date until you press Ctrl-C. The word \`run\`
       may be left out. URL and the credentials are as for \`qdfs import\`; a key that may only read is enough. BUCKET is the
-      bucket in this cluster (default: the same name). It must be new, empty, filled by an import from the same source, or, for
-      a failback, the bucket from which the source was mirrored. If URL names no bucket, all buckets that the key sees are
-      copied, including later ones.
+      bucket in this cluster (default: the same name). It must be new or empty, or hold an import from the same source. For a
+      failback, it can also be the original bucket, of which the source is a mirror. If URL names no bucket, all buckets that
+      the key sees are copied, including buckets that are created later.
 
       A qdfs source reports its changes, which arrive within seconds. Any other source is listed at the interval of --every.
       All tags, locks and metadata are compared once a day.
@@ -38,16 +38,17 @@ class MirrorRunCommand extends ClientCommand {
       replaced. Other failures are retried, and \`qdfs mirror status\` shows them. If several processes run the same mirror, one
       works, and another takes over when it dies.
 
-      Whatever the source deletes or overwrites stays in the copy for the time of --keep, and \`qdfs restore -r --at\` brings it
-      back. The bucket remembers that time. If the copy runs out of space, the mirror stops copying until there is room.
+      Objects that are deleted or overwritten at the source stay in the copy for the duration of --keep, and \`qdfs restore -r
+      --at\` brings them back. The duration is stored with the bucket, so later runs need not repeat the flag. If the copy runs
+      out of space, the mirror stops copying until there is room.
 
-      After a mirror has begun, the servers of this cluster cannot be downgraded to a release before 0.4.0, or with --keep 0, to
-      one before 0.3.0.
+      After a mirror has begun, the servers of this cluster cannot be downgraded to a release before 0.4.0. With --keep 0, they
+      can still be downgraded to 0.3.0.
     `,
     examples: [
       ["Keep a copy of one bucket", "$0 mirror run https://home.example:9000/photos"],
       ["Keep a copy of all buckets", "$0 mirror run https://home.example:9000"],
-      ["Follow a MinIO server closely before a move", "$0 mirror run --every 30s http://10.0.0.7:9000"],
+      ["Follow a MinIO server closely before a migration", "$0 mirror run --every 30s http://10.0.0.7:9000"],
     ],
   });
 
@@ -58,7 +59,7 @@ class MirrorRunCommand extends ClientCommand {
     description: `DURATION keep what the source deletes or overwrites for this long; 0: no guarantee (default for a new copy: ${typedDuration(KEEP_DEFAULT_MS)})`,
   });
   readonly maxDelete = Option.String("--max-delete", {
-    description: `PERCENT stop if a pass loses more of the objects, or an hour more than this and half; 100: never (default: ${MAX_DELETE_DEFAULT})`,
+    description: `PERCENT stop if one pass would delete more than this share of the objects; within an hour, the limit is this share or 50%, whichever is larger; 100: never stop (default: ${MAX_DELETE_DEFAULT})`,
   });
   readonly accept = Option.Boolean("--accept", false, {
     description: "follow the source as it is now, even if it has lost objects, or has another address or identity",
@@ -105,9 +106,9 @@ class MirrorStatusCommand extends ClientCommand {
   static override paths = [["mirror", "status"]];
   static override usage = Command.Usage({
     details: `
-      Shows up to which time each copy is complete: every write that the source acknowledged before that time is at the copy, or
-      a later write of its key. It also shows the objects that cannot be copied, which hold that time back. The exit code is 0
-      in every state, so scripts should use --json or \`qdfs doctor\`.
+      Shows up to which time each copy is complete: every write that the source acknowledged before that time has been copied,
+      unless a later write has replaced it. The command also shows the objects that cannot be copied. The time does not advance
+      while there are such objects. The exit code is 0 in every state, so scripts should use --json or \`qdfs doctor\`.
     `,
     examples: [
       ["All mirrors of this cluster", "$0 mirror status"],
@@ -136,8 +137,8 @@ class MirrorVerifyCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Compares all objects of a copy with its source: their versions, sizes, ETags, tags, locks and metadata. It needs the same
-      credentials as the mirror. Versions that only the copy has, and locks that are stronger there, are no difference. An object
-      that differs is compared again after three seconds, because its change may have been on its way.
+      credentials as the mirror. Versions that only the copy has, and locks that are stronger there, do not count as
+      differences. An object that differs is compared again after three seconds, because its change may have been on its way.
 
       The exit code is 11 if something differs. Tags and locks that the key may not read are reported as not compared.
     `,
@@ -189,9 +190,10 @@ class MirrorAcceptCommand extends ClientCommand {
   static override paths = [["mirror", "accept"]];
   static override usage = Command.Usage({
     details: `
-      Lets a mirror that has stopped follow its source as it is now. Objects that the source has lost are then deleted from the
-      copy, or set back. Their versions stay, or go to the trash. A mirror inside a server, or one of all buckets, goes on by
-      itself. One of a single bucket has exited, and must be started again.
+      Resumes a mirror that has stopped because its source looked emptied, rolled back or replaced. The copy then follows the
+      source as it is now: objects are deleted from the copy, or return to their older content. Their previous versions are
+      kept, or go to the trash. A mirror that runs inside a server, or that copies all buckets, resumes by itself. \`qdfs mirror
+      run\` for a single bucket has exited, so start it again.
     `,
     examples: [["The objects were deleted on purpose", "$0 mirror accept photos"]],
   });
@@ -221,12 +223,12 @@ class MirrorEndCommand extends ClientCommand {
   static override paths = [["mirror", "end"]];
   static override usage = Command.Usage({
     details: `
-      Ends a mirror, and makes its copy an ordinary bucket that accepts writes. The source need not answer. What was
-      written there after the time that is shown may be missing. The bucket stays private. What the source has deleted or
-      overwritten stays for the rest of the time of --keep.
+      Ends a mirror, and makes its copy an ordinary bucket that accepts writes. This works even if the source is down. The
+      command shows up to which time the copy is complete, and later writes to the source may be missing. The bucket stays
+      private. What the source has deleted or overwritten stays until its --keep period ends.
 
-      If the source had suspended versioning, it is now suspended here. The lifecycle rules that were enabled at the source are
-      named, and stay disabled. After you have checked them, run the command again with --enable-rules.
+      If the source had suspended versioning, it is now suspended here. The command lists the lifecycle rules that were enabled
+      at the source, but leaves them disabled here. After you have checked them, run the command again with --enable-rules.
     `,
     examples: [["Fail over to the copy", "$0 mirror end photos"]],
   });
@@ -276,10 +278,10 @@ class MirrorEndCommand extends ClientCommand {
 
 export const MIRROR_COMMANDS: CommandGroup = {
   details: `
-    A mirror keeps a copy of a bucket at a second site, for backup and disaster recovery. It runs at the copy, and pulls through
-    S3 with a read-only key, so whoever breaks into the source has no key for the copy. The source can be another qdfs cluster,
-    MinIO, or any other S3 service. \`qdfs mirror URL\` is short for \`qdfs mirror run URL\`, and \`qdfs server --mirror URL\`
-    runs the mirror inside a server. See docs/operations/second-site.md.
+    A mirror keeps a copy of a bucket at a second site, for backup and disaster recovery. It runs at that second site, and pulls
+    through S3 with a read-only key, so whoever breaks into the source has no key for the copy. The source can be another qdfs
+    cluster, MinIO, or any other S3 service. \`qdfs mirror URL\` is short for \`qdfs mirror run URL\`, and \`qdfs server
+    --mirror URL\` runs the mirror inside a server. See docs/operations/second-site.md.
   `,
   examples: [
     ["Keep a copy of a bucket", "$0 mirror run https://home.example:9000/photos"],
@@ -290,8 +292,8 @@ export const MIRROR_COMMANDS: CommandGroup = {
     { name: "mirror run", summary: "copy buckets from another site, and keep them up to date", command: MirrorRunCommand },
     { name: "mirror status", summary: "show up to which time each copy is complete", command: MirrorStatusCommand },
     { name: "mirror verify", summary: "compare a copy with its source", command: MirrorVerifyCommand },
-    { name: "mirror accept", summary: "let a mirror that has stopped go on", command: MirrorAcceptCommand },
-    { name: "mirror end", summary: "make a copy an ordinary bucket", command: MirrorEndCommand },
+    { name: "mirror accept", summary: "resume a stopped mirror, and accept the source's changes", command: MirrorAcceptCommand },
+    { name: "mirror end", summary: "end a mirror, and make its copy writable (failover)", command: MirrorEndCommand },
   ],
   forUrl: "mirror run",
   forPath: "to copy a directory, use `qdfs sync`",

@@ -10,8 +10,8 @@ export class UserCanCommand extends UserCommand {
       Says whether gateways allow a user or a service account one S3 action, and shows the statement that decides it. It considers
       the policies of the user, its groups and the bucket, and public access. It exits with 0 for yes, and with 4 for no.
 
-      For ListBucket, KEY is the prefix. Conditions see a request without optional headers, from the address 0.0.0.0 and without
-      TLS, unless the flags say otherwise.
+      For ListBucket, KEY is the prefix. Policy conditions are evaluated as if the request came from the address 0.0.0.0,
+      without TLS and without optional headers, unless the flags say otherwise.
     `,
     examples: [
       ["May anna read this object?", "$0 user can anna GetObject photos/cat.jpg"],

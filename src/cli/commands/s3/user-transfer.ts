@@ -21,8 +21,8 @@ class UserExportCommand extends UserCommand {
       Writes all users, groups, named policies and service accounts to FILE, or to standard output if FILE is -. The file contains
       the secret keys in plain text, so only its owner may read it.
 
-      It lacks the root key, the keys of \`qdfs key create\`, tokens and bucket policies, and the command names the keys that it
-      has left out. \`qdfs backup --to\` saves those keys and the bucket policies, too.
+      The file does not contain the root key, the keys of \`qdfs key create\`, tokens and bucket policies, and the command names
+      the keys that it has left out. \`qdfs backup --to\` saves those keys and the bucket policies, too.
     `,
     examples: [["Back up the users", "$0 user export users.json"]],
   });
@@ -90,8 +90,9 @@ class UserAdoptCommand extends UserCommand {
   static override paths = [["user", "adopt"]];
   static override usage = Command.Usage({
     details: `
-      Users from the time when a cluster was open are not in force after it has become secure, because anybody could have added
-      them. This command lists them with a code. Run it again with --confirm and that code to put exactly those users in force.
+      When an open cluster becomes secure, its S3 users lose their access, because anybody could have added them. This command
+      lists these users, and prints a confirmation code. Review the list, and run the command again with --confirm CODE to give
+      exactly those users access again.
 
       It also recovers the users after the cluster's keys or the account s3-users were lost. Their secret keys are then gone, and
       \`qdfs user secret\` sets new ones.
@@ -104,7 +105,7 @@ class UserAdoptCommand extends UserCommand {
 
   readonly confirm = Option.String("--confirm", { description: "CODE adopt the users that were listed with this code" });
   readonly without = Option.Array("--without", { description: "NAME drop this user or service account; may be repeated" });
-  readonly discard = Option.Boolean("--discard", false, { description: "delete all of them instead" });
+  readonly discard = Option.Boolean("--discard", false, { description: "delete all listed users instead of adopting them" });
 
   override async run(output: Output): Promise<Exit> {
     const { confirm, without } = this;

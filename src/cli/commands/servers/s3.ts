@@ -33,8 +33,8 @@ export class S3Command extends GatewayCommand {
       With --cache, the gateway has a read cache in memory and in that directory. It still checks the current version and the
       permissions with the cluster on every request. If the DataNodes are encrypted, so is the cache.
 
-      For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), as in QDFS_SUPERNODE.
-      Each client gets an access key from \`qdfs key create\`, and can do what this key allows.
+      For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), which you pass in
+      QDFS_SUPERNODE or --supernode. Each client gets an access key from \`qdfs key create\`, and can do what this key allows.
 
       In an open cluster, all clients share an access key, which the first gateway generates. To add one that your scripts
       already use, set QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY.

@@ -81,14 +81,14 @@ export class MinioServerCommand extends UpCommand {
   readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
   readonly webhookFormat = Option.String("--webhook-format", {
     description:
-      "minio|aws the records for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: minio, or aws if qdfs 0.4.0 served them)",
+      "minio|aws the event format for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: minio, or aws if qdfs 0.4.0 served them)",
   });
   /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
   readonly compat = habitualFlag("--compat");
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
   readonly leaveOut = Option.Boolean("--leave-out", false, {
-    description: "copy MinIO's data although some of it cannot be copied; the users that this concerns are disabled",
+    description: "copy MinIO's data although some of it cannot be copied; affected users are disabled",
   });
   readonly ignoreMinio = Option.Boolean("--ignore-minio", false, {
     description: "start although MinIO has run since its data was copied; its later changes are not copied",

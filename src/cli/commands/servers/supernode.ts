@@ -77,9 +77,9 @@ export class SuperNodeCommand extends ServerCommand {
       w=2,r=2, it is ${REPLICAS_DEFAULT}. A single number sets both W and R. --quorum applies only when the cluster is created.
       Later, use \`qdfs quorum set\`.
 
-      When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, as far as that leaves
-      room for clients. The data of a whole machine only goes to machines that have no copy of it. A DataNode that returns is
-      assigned data again. For one that has failed permanently, you need not wait: run \`qdfs remove --dead\`.
+      When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, as long as enough disk
+      space remains for new writes. The data of a whole machine only goes to machines that have no copy of it. A DataNode that
+      returns is assigned data again. For a DataNode that has failed permanently, you need not wait: run \`qdfs remove --dead\`.
 
       An adaptive quorum starts as a majority, and then follows the ratio of reads to writes and the health of the DataNodes.
       \`qdfs status\` shows the current quorum, and the reason for it.
@@ -124,7 +124,7 @@ export class SuperNodeCommand extends ServerCommand {
     description: "K when the cluster is created, wait for this many DataNodes (default: n)",
   });
   readonly weights = Option.String("--weights", DEFAULTS.supernode.weights, {
-    description: `RULE when the cluster is created: size gives each DataNode a share by its disk size (default: ${DEFAULTS.supernode.weights})`,
+    description: `RULE how a new cluster spreads data over its DataNodes: equal, or size for shares by disk size (default: ${DEFAULTS.supernode.weights})`,
   });
 
   readonly join = Option.String("--join", {

@@ -35,18 +35,18 @@ export class UpCommand extends GatewayCommand {
       Runs a SuperNode and DataNodes on this machine until Ctrl-C or SIGTERM. The servers are child processes, and always exit
       with this command. The DataNodes listen on --port + 101, + 102 …, or on free ports with --port 0.
 
-      With --supernodes 3, any one SuperNode may fail. They listen on --port, + 1 and + 2, and must keep their ports. A cluster
-      with one grows to three in this way, too. \`qdfs remove sn-3\` removes one.
+      With --supernodes 3, any one SuperNode may fail. They listen on --port, + 1 and + 2, and must keep their ports. The flag
+      also adds SuperNodes to an existing cluster. \`qdfs remove sn-3\` removes one.
 
       A server that is killed stays down, so that you can try out failures. --restart-nodes restarts it.
 
       An S3 gateway runs, too. The output at startup shows how to connect S3 clients to it.
 
-      With --host, other machines can use S3 and the web console, which then asks for the root key. The
-      servers of the cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and
-      QDFS_S3_SECRET_KEY, or from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and revokes the previous one. Without them, one is
-      generated. Without --host, the key in MinIO's variables is valid in addition, and is not stored. See
-      docs/start/tour.md.
+      With --host, other machines can use S3 and the web console, which then asks for the root key. The servers of the cluster
+      stay on 127.0.0.1, and are restarted if they die. The root key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or
+      from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. A new root key revokes the previous one. If these variables are not set, a
+      key is generated. Without --host, a key in MinIO's variables is accepted in addition to the cluster's own key, but is not
+      stored. See docs/start/tour.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],
@@ -113,15 +113,24 @@ export class UpCommand extends GatewayCommand {
   readonly backupAt = Option.String("--backup-at", {
     description: `HH:MM[,…] the local time of the backup; a missed one runs as soon as possible (default: ${BACKUP_AT_DEFAULT})`,
   });
-  readonly backupKeep = Option.String("--backup-keep", { description: "DURATION --keep of `qdfs backup`" });
-  readonly backupKey = Option.String("--backup-key", { description: "FILE the key of the backup" });
+  readonly backupKeep = Option.String("--backup-keep", {
+    description: "DURATION delete generations of the backup after this long, like `qdfs backup --keep`",
+  });
+  readonly backupKey = Option.String("--backup-key", { description: "FILE the encryption key of the backup" });
 
   readonly mirror = Option.String("--mirror", {
     description: "URL keep a copy of this bucket, or of all buckets of this S3 service (see `qdfs help mirror`)",
   });
-  readonly mirrorEvery = Option.String("--mirror-every", { description: "DURATION --every of `qdfs mirror`" });
-  readonly mirrorKeep = Option.String("--mirror-keep", { description: "DURATION --keep of `qdfs mirror`" });
-  readonly mirrorMaxDelete = Option.String("--mirror-max-delete", { description: "PERCENT --max-delete of `qdfs mirror`" });
+  readonly mirrorEvery = Option.String("--mirror-every", {
+    description: "DURATION how often the mirror lists a source without a change feed, like `qdfs mirror --every`",
+  });
+  readonly mirrorKeep = Option.String("--mirror-keep", {
+    description: "DURATION how long the mirror keeps what the source deletes or overwrites, like `qdfs mirror --keep`",
+  });
+  readonly mirrorMaxDelete = Option.String("--mirror-max-delete", {
+    description:
+      "PERCENT stop the mirror if the source loses more than this share of its objects, like `qdfs mirror --max-delete`",
+  });
 
   readonly tombstoneGrace = retentionOptions.tombstoneGrace();
   readonly orphanAge = retentionOptions.orphanAge();

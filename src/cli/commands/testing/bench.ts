@@ -74,10 +74,10 @@ export class BenchCommand extends ClientCommand {
       At the end, also after Ctrl-C, it deletes its objects with all their
       versions. create sends If-None-Match. replace sends If-Match, after a HEAD if it knows no ETag. There is no restore.
 
-      --s3 with --check measures no speed. It sends puts, gets, HEADs, deletes, conditional writes, multipart completions and listings
-      to a few contended keys (--files, default: ${S3_CHECK_DEFAULTS.files}; --size, default: ${S3_CHECK_DEFAULTS.size}),
-      and reports for each whether it is linearizable.
-      After --duration, it continues for up to ten minutes, until it has enough evidence for each.
+      --s3 with --check measures no speed. It sends puts, gets, HEADs, deletes, conditional writes, multipart completions and
+      listings to a few contended keys (--files, default: ${S3_CHECK_DEFAULTS.files}; --size, default:
+      ${S3_CHECK_DEFAULTS.size}), and reports for each kind of request whether it is linearizable. After --duration, it
+      continues for up to ten minutes, until it has enough evidence for each.
     `,
     examples: [
       ["Many readers", "$0 bench --mix read-heavy --clients 32 --duration 10s"],

@@ -34,12 +34,13 @@ export class ChaosCommand extends QdfsCommand {
       occur, and when. The timing of the processes still differs from run to run.
 
       With --gateways, the load of \`qdfs bench --s3 --check\` also runs, through S3 gateways that are killed and suspended, too.
-      It has as many clients again, and --rate does not limit it. The gateways share the link faults of the clients.
+      This load adds as many clients as --clients says, and --rate does not limit it. The network faults of the clients also
+      affect the gateways.
 
       With --outages, the run ends with outages that last longer than detection takes: a lost majority of SuperNodes, full
       disks, DataNodes that are down, and cut links. It is a violation if status, doctor, the web console, a health check or a
-      metric then says that files can be read or written while they cannot. It is also one if \`quorum set\`, \`storage set\`,
-      \`drain\` or \`remove --dead\` returns before its work is done. The last two need a spare DataNode.
+      metric then says that files can be read or written while they cannot. It is also a violation if \`quorum set\`,
+      \`storage set\`, \`drain\` or \`remove --dead\` returns before its work is done. The last two need a spare DataNode.
 
       After a violation the data, the servers' logs and the history are kept, in the directory named at the end.
     `,

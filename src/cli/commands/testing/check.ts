@@ -57,7 +57,8 @@ export class CheckCommand extends QdfsCommand {
   });
 
   readonly tombstonesErased = Option.Boolean("--tombstones-erased", false, {
-    description: "the run lasted longer than the trash retention period; after that, their versions start at 1 again",
+    description:
+      "the run lasted longer than the trash retention period; the versions of a deleted file may then start at 1 again",
   });
   readonly file = Option.String({ name: "FILE" });
 

@@ -7,22 +7,23 @@ export function recovery(): string {
 
 const RECOVERY = `
 With \`qdfs server\` and a list of directories, \`qdfs replace\` replaces a failed disk or machine, and \`qdfs recover\` continues
-after the loss of most machines. The following steps are for servers that are started separately.
+after the loss of most machines. To restore a backup of the whole store, see \`qdfs help restore-backup\`. The following steps
+are for servers that are started separately.
 
 One of several SuperNodes is lost: start a new one with --join HOST:PORT and an empty directory, in a secure cluster also with
---recovery-key. At the address of the lost one, it replaces that one. Otherwise remove the lost one, as in \`qdfs remove
-sn-2\`. Do not restore an older copy of its directory.
+--recovery-key. If the new SuperNode has the address of the lost one, it takes its place. Otherwise remove the lost SuperNode,
+as in \`qdfs remove sn-2\`. Do not restore an older copy of its directory.
 
 A majority of the SuperNodes is permanently lost: stop the remaining ones, and start one of them once with --without-others. It
 continues alone, from the newest cluster map that it or a DataNode has. So start the DataNodes first. The other SuperNodes are
-refused from then on, and join again with empty directories. Until then, files and listings work, but the cluster cannot be
-reconfigured.
+refused from then on, and join again with empty directories. While the majority is missing, files and listings work, but the
+cluster cannot be reconfigured.
 
-The directory of the only SuperNode, or of all, is lost: start a new SuperNode with --recover-from HOST:PORT and an empty
+The directory of the only SuperNode, or of every SuperNode, is lost: start a new one with --recover-from HOST:PORT and an empty
 directory. The address of any one DataNode is enough to find the others. The new SuperNode gets the cluster map from them, and
 rebuilds the catalogue from their change logs. No file is lost.
-* Of every replica set, max(N-min(R,W)+1, min(R,W)) DataNodes must answer. Until then the SuperNode waits, and reports on
-  stderr which ones are missing. After --timeout it exits with 5.
+* Of every replica set, max(N-min(R,W)+1, min(R,W)) DataNodes must answer, which is 2 of 3 with the default quorum. Until then
+  the SuperNode waits, and reports on stderr which ones are missing. After --timeout it exits with 5.
 * If the old SuperNode still answers, the new one exits with 8. Stop the old one first.
 * From then on, the DataNodes follow the new SuperNode, wherever it runs. A SuperNode that starts with the old directory is
   refused and exits with 8.
@@ -32,15 +33,19 @@ rebuilds the catalogue from their change logs. No file is lost.
 
 A DataNode is refused, because its directory is a copy or was rolled back to an older state: use the newest directory of that
 DataNode, if it still exists and was not refused, too. Otherwise, if the other DataNodes serve all files, start it with an empty
-directory, as a new DataNode. Run \`qdfs remove --dead\` for the old one, and the new one gets its files from the others. If they
-do not, keep the directory, and use --restored as follows.
+directory, as a new DataNode. Run \`qdfs remove --dead\` for the old one, and the new one gets its files from the others. If the
+other DataNodes cannot serve all files, keep the directory, and use --restored as follows.
 
 All disks were restored from a snapshot, those of the SuperNode and of all DataNodes: start the SuperNode first, once with
---restored. When it is ready, start the DataNodes. It compares all copies of every file, and reports how old the data is.
+--restored. When it is ready, start the DataNodes. The SuperNode compares all copies of every file, and reports
+how old the data is.
 Of several SuperNodes, start only one in this way. The others join again with empty directories and --join HOST:PORT.
+
 With \`qdfs server\`, stop all machines, start one with --restored, and then the others. Without the flag, servers may refuse a
-disk that lacks what others remember; a later start with it ends that refusal. A server with one DataNode restores itself.
+disk that is older than the other servers remember it. In that case, start again with --restored. A server with one DataNode
+needs no flag.
 The flag is refused while DataNodes are running.
+
 When you take a snapshot, wait until no partition moves, and save the SuperNode first.
 A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, if --limit covers all
 files. \`qdfs rm --discard\` deletes the broken version, and the previous one is current again.
