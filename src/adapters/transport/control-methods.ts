@@ -28,7 +28,7 @@ export interface ServedMethod {
 }
 
 /** HTTP and gRPC use the same path. */
-function pathOf(name: CallName): string {
+export function pathOf(name: CallName): string {
   return `/qdfs.v1.${methodOf(name)}`;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The control plane over HTTP, between our own processes. A call is a POST to the path of the gRPC method, with the same
- * messages. Other programs use gRPC (grpc/control.ts).
+ * messages. Frequent calls move to a WebSocket (poll-socket.ts). Other programs use gRPC (grpc/control.ts).
  */
 
 import { isSuperNode } from "../../../core/access/server-names.ts";
@@ -8,12 +8,15 @@ import type { DetailsOf } from "../../../core/base/error-details.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX, MIB } from "../../../core/limits.ts";
-import type { Caller, ControlConnection, ControlDialer, Credentials, Runtime } from "../../../core/ports.ts";
-import { type ControlApi, calledApi, servedMethods } from "../control-methods.ts";
+import type { Caller, ControlConnection, ControlDialer, Credentials, Gate, Runtime } from "../../../core/ports.ts";
+import { authenticateCaller } from "../callers.ts";
+import { type ControlApi, calledApi, type ServedMethod, servedMethods } from "../control-methods.ts";
 import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
 import { ask, findLink, type Link } from "../links.ts";
 import { receivedBytes } from "./bodies.ts";
 import { errorIn } from "./errors.ts";
+import type { PollHandler } from "./poll-host.ts";
+import { PollSocket } from "./poll-socket.ts";
 
 /** Size of the request of a control call over HTTP: a repair call with the longest paths takes 110 KB. */
 const CONTROL_REQUEST_BYTES_MAX = 1 * MIB;
@@ -28,19 +31,40 @@ const SUPERNODE_PREFIX = `${CONTROL_PREFIX}SuperNode/`;
 /** The header that names the expected cluster, because another cluster may have been created at the same address. */
 const CLUSTER_HEADER = "x-qdfs-cluster";
 
-/** Answers one call. @throws QdfsError */
-type ControlHandler = (path: string, request: Request, caller: Caller) => Promise<Response>;
+/** Answers the control calls of a server. */
+export class ControlHandler {
+  readonly #methods: ReadonlyMap<string, ServedMethod>;
+  readonly #clusterId: () => string;
 
-/** Creates the HTTP handler for control calls. `clusterId` returns the server's cluster, or "" if it has none yet. */
-export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHandler {
-  const methods = new Map(servedMethods(api).map((method) => [method.path, method]));
-  return async (path, request, caller) => {
-    const method = methods.get(path);
-    if (method === undefined) throw new QdfsError("NOT_ALLOWED", `this is another kind of server: it does not know ${path}`);
-    requireOwn(request.headers.get(CLUSTER_HEADER), clusterId());
+  /** `clusterId` returns the server's cluster, or "" if it has none yet. */
+  constructor(api: ControlApi, clusterId = () => "") {
+    this.#methods = new Map(servedMethods(api).map((method) => [method.path, method]));
+    this.#clusterId = clusterId;
+  }
+
+  /** @throws QdfsError */
+  async answer(path: string, request: Request, caller: Caller): Promise<Response> {
+    const method = this.#method(path, request.headers.get(CLUSTER_HEADER));
     const sizeBytesMax = method.isLarge ? CONTROL_REPLY_BYTES_MAX : CONTROL_REQUEST_BYTES_MAX;
     return new Response(await method.run(await receivedBytes(request, caller, sizeBytesMax), caller));
-  };
+  }
+
+  /** The handler for the poll socket that this request opens. It checks each call as if it had the request's headers. */
+  forPolls({ headers }: Request, from: string, gate: Gate | undefined): PollHandler {
+    const [authorization, cluster] = [headers.get("authorization"), headers.get(CLUSTER_HEADER)];
+    return async (path, request) => {
+      await gate?.catchUpFor?.(authorization);
+      const caller = authenticateCaller(gate, authorization, from);
+      return await this.#method(path, cluster).run(request, caller);
+    };
+  }
+
+  #method(path: string, cluster: string | null): ServedMethod {
+    const method = this.#methods.get(path);
+    if (method === undefined) throw new QdfsError("NOT_ALLOWED", `this is another kind of server: it does not know ${path}`);
+    requireOwn(cluster, this.#clusterId());
+    return method;
+  }
 }
 
 /** Rejects a request that is meant for another cluster. @throws QdfsError WRONG_CLUSTER */
@@ -57,6 +81,7 @@ class Connection {
   readonly #runtime: Runtime;
   readonly #address: string;
   readonly #requests: HttpRequests;
+  readonly #polls: PollSocket;
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
   /** The transport to the server (HTTP or gRPC). It is detected at the first call, and again after a failure. */
@@ -70,10 +95,12 @@ class Connection {
     this.#address = address;
     this.#credentials = credentials;
     this.#requests = new HttpRequests(runtime);
+    this.#polls = new PollSocket(runtime.timers, this.#requests);
   }
 
   close(): void {
     this.#requests.close();
+    this.#polls.close();
   }
 
   /** Fails at once if the connection is refused, and after CONTROL_CALL_MS if the call is not answered. */
@@ -110,6 +137,7 @@ class Connection {
   }
 
   async #find(): Promise<Exchange> {
+    this.#polls.close(); // the address may lead to another server now
     const link = await this.#requests.run(CONNECT_MS, (signal) => findLink(this.#address, signal, this.#credentials));
     if (link !== undefined) return (path, request) => this.#post(link, path, request);
     const { GrpcConnection } = await import("../grpc/control.ts");
@@ -121,10 +149,13 @@ class Connection {
     checkRole(link, path, this.#address);
     this.server = link.server;
     return await this.#requests.run(CONTROL_CALL_MS, async (signal) => {
+      const polled = await this.#polls.call(path, request, signal);
+      if (polled !== undefined) return polled;
       const body = new Uint8Array(request.buffer, request.byteOffset, request.length);
       const headers = { [CLUSTER_HEADER]: this.#clusterId() };
       const response = await ask(link, path, { method: "POST", headers, body, signal });
       if (!response.ok) throw errorIn(response.status, await response.text());
+      this.#polls.noteAnswer(path, link, headers);
       return new Uint8Array(await response.arrayBuffer());
     });
   }

@@ -20,9 +20,11 @@ import { SessionHost } from "../session/host.ts";
 import type { ServedSession } from "../session/served-session.ts";
 import type { ServerWire, SessionService } from "../session/wire.ts";
 import { answerBulk } from "./bulk-server.ts";
-import { CONTROL_PREFIX, controlHandler } from "./control.ts";
+import { CONTROL_PREFIX, ControlHandler } from "./control.ts";
 import { errorResponse, errorText } from "./errors.ts";
 import { HttpListener, type Listening } from "./listener.ts";
+import { type PollHandler, PollHost } from "./poll-host.ts";
+import { POLL_TARGET } from "./poll-socket.ts";
 import { TlsSniffer } from "./tls-sniffer.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
 import { SESSION_TARGET } from "./web-socket-session.ts";
@@ -81,6 +83,8 @@ interface ListenAddress {
 interface SocketData {
   readonly caller: Caller | QdfsError;
   readonly authorization: string | undefined;
+  /** Set for a poll socket, which has no session. */
+  readonly poll?: PollHandler;
   session?: ServedSession;
 }
 
@@ -88,11 +92,13 @@ type Socket = Bun.ServerWebSocket<SocketData>;
 
 /** @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed) */
 export function startHttpServer(runtime: Runtime, options: HttpServerOptions): HttpServer {
-  const { host, port, sessions, gate } = options;
+  const { host, port, sessions, gate, control, clusterId } = options;
+  const controlled = control && new ControlHandler(control, clusterId);
+  const polls = new PollHost();
   const hosted = sessions && new SessionHost(runtime, sessions);
   const metrics = () => options.metrics() + loop.metrics() + processMetrics(runtime.tracer);
   const unsent = new UnsentAnswers(runtime.timers, () => listener.openRequests);
-  const answer = traced(runtime.tracer, answering({ ...options, metrics }, unsent));
+  const answer = traced(runtime.tracer, answering({ ...options, metrics }, controlled, unsent));
   const isMixed = (): boolean => gate?.isMixed ?? false;
   /** Starts one Bun server. `behind` returns the listener that owns it. */
   const serve = (place: ListenAddress, isSecure: boolean, behind: () => Listening): Bun.Server<SocketData> =>
@@ -110,7 +116,12 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
           if (peer) guard.proved(peer.address, peer.port);
           return caller;
         };
-        if (hosted && isSession(request) && self.upgrade(request, { data: socketData(request, identify) })) return undefined;
+        if (hosted && isUpgrade(request, SESSION_TARGET) && self.upgrade(request, { data: socketData(request, identify) }))
+          return undefined;
+        if (controlled && isUpgrade(request, POLL_TARGET) && polls.hasRoom && !listener.isRetired(listening)) {
+          const data = { ...socketData(request, identify), poll: controlled.forPolls(request, from, gate) };
+          if (self.upgrade(request, { data })) return undefined;
+        }
         const answered = answer(request, from, formatAddress(host, listener.port), identify).catch(failed);
         return listener.isRetired(listening) ? answered.then(closing) : answered;
       },
@@ -120,18 +131,23 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
         backpressureLimit: 0, // a session limits itself
         idleTimeout: HTTP_IDLE_MS / 1000,
         open: (socket) => {
-          const { caller } = socket.data;
+          const { caller, poll } = socket.data;
           // A refused upgrade would not tell the client why. So refuse the session instead.
           if (caller instanceof QdfsError) endWith(socket, caller);
+          else if (poll) polls.begin(socket, poll);
           else socket.data.session = hosted?.begin(wireOver(socket, caller));
         },
-        message: ({ data: { session } }, message) => {
+        message: (socket, message) => {
+          const { session, poll } = socket.data;
+          if (poll) return void polls.received(socket, message).catch(failed);
           traffic.receivedBytes += message.length;
           if (message instanceof Buffer) session?.received(message);
           else session?.end(new QdfsError("BAD_REQUEST", "a session has no text messages"));
         },
         drain: ({ data: { session } }) => session?.drained(),
-        close: ({ data: { session } }) => {
+        close: (socket) => {
+          const { session } = socket.data;
+          polls.gone(socket);
           if (session) hosted?.gone(session);
         },
       },
@@ -156,12 +172,14 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
   return {
     address: formatAddress(host, listener.port),
     recheck: () => {
+      if (isMixed() !== isSniffing) polls.endAll();
       if (isMixed() && !isSniffing) listener.change();
       else if (!isMixed() && isSniffing) listener.renew();
       if (gate) hosted?.recheck(gate);
     },
     drain: async () => {
       const cancel = runtime.timers.after(DRAIN_MS, stop);
+      polls.drain();
       await hosted?.drain();
       await listener.stop(false);
       loop.stop();
@@ -229,9 +247,8 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
 }
 
 /** Answers everything but sessions. */
-function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering {
-  const { host, metrics, bulk, control, clusterId, isServing, page, gate } = options;
-  const controlled = control && controlHandler(control, clusterId);
+function answering(options: HttpServerOptions, controlled: ControlHandler | undefined, unsent: UnsentAnswers): Answering {
+  const { host, metrics, bulk, isServing, page, gate } = options;
   return async (request, from, http, identify) => {
     const pathname = pathIn(request.url);
     const reading = request.method === "GET" || request.method === "HEAD";
@@ -252,7 +269,7 @@ function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering
     const caller = identify();
     if (isMetrics) return new Response(metrics());
     if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))
-      return await controlled(pathname, request, caller);
+      return await controlled.answer(pathname, request, caller);
     const answer = bulk && (await answerBulk(pathname, request, bulk, caller, unsent));
     if (answer) return answer;
     const shown = gate === undefined ? await page?.(request, caller, http) : undefined;
@@ -267,8 +284,8 @@ function closing(response: Response): Response {
   return response;
 }
 
-function isSession(request: Request): boolean {
-  return request.headers.has("upgrade") && URL.parse(request.url)?.pathname === SESSION_TARGET && !isFromWebPage(request);
+function isUpgrade(request: Request, target: string): boolean {
+  return request.headers.has("upgrade") && URL.parse(request.url)?.pathname === target && !isFromWebPage(request);
 }
 
 /** Detects browser requests. They are kept from the cluster API, or any web site could change a reachable cluster (CSRF). */
