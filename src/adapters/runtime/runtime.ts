@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { writeSync } from "node:fs";
 import { uptime } from "node:os";
+import { type AlignedTimers, untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
 import type { LogFormat, LogLevel } from "../../core/base/log-line.ts";
 import type { Clock, Random, Runtime, Timers } from "../../core/ports.ts";
 import { lineLog } from "./log.ts";
@@ -16,12 +17,13 @@ const clock: Clock = {
   uptimeMs: () => uptime() * 1_000,
 };
 
-const timers: Timers = {
+const timers: Timers & AlignedTimers = {
   after: (delayMs, run) => {
     const timer = setTimeout(run, Math.min(delayMs, TIMER_MS_MAX));
     return () => clearTimeout(timer);
   },
   soon: (run) => void setImmediate(run),
+  aligned: (periodMs) => untilNextTickMs(performance.now(), periodMs),
 };
 
 /** Random bytes are fetched in blocks, because every operation needs some, and 2 KiB cost the same as a few bytes. */

@@ -35,7 +35,7 @@ export class EventLoopWatch {
   }
 
   metrics(): string {
-    const help = "How long a task that was due had to wait for others, sampled five times a second.";
+    const help = "How long a task that was due had to wait for others, sampled four times a second.";
     return durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]);
   }
 }

@@ -10,7 +10,7 @@
  * timing is part of the protocol.
  */
 
-import { Pauses } from "../base/concurrency/sleep.ts";
+import { nextRunMs, Pauses } from "../base/concurrency/sleep.ts";
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import type { WorkerReport } from "../wire/messages.ts";
@@ -80,10 +80,10 @@ export class Worker {
 
   // -------------------------------------------------------------------------------------------------------- scheduling
 
-  /** Schedules the first step of a periodic worker, one interval from now. */
+  /** Schedules the first step of a periodic worker, at most one interval from now. */
   start(): void {
     const { intervalMs } = this.#options;
-    if (intervalMs !== undefined) this.schedule(intervalMs());
+    if (intervalMs !== undefined) this.schedule(nextRunMs(this.runtime.timers, intervalMs()));
   }
 
   /** Begins a step now, or as soon as the current step has ended. */

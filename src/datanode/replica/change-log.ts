@@ -3,7 +3,9 @@
  * accept, so it never needs trimming. It shows only committed changes. A request that finds nothing new waits for the next
  * commit.
  */
+
 import { NO_BYTES } from "../../core/base/bytes.ts";
+import { nextRunMs } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
 import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../core/limits.ts";
@@ -58,7 +60,8 @@ export class ChangeLog {
       unwatch();
       this.#replica.betweenCommits(() => reply(this.#readOrFail(changes)));
     };
-    const cancelTimer = this.#runtime.timers.after(Math.min(changes.waitMs, CHANGES_WAIT_MS), wake);
+    const { timers } = this.#runtime;
+    const cancelTimer = timers.after(nextRunMs(timers, Math.min(changes.waitMs, CHANGES_WAIT_MS)), wake);
     const unwatch = this.#replica.watch(wake);
     this.#waiting.add(wake);
   }

@@ -116,8 +116,8 @@ export class LogFollower {
   }
 
   /**
-   * Sends one request. Returns when to send the next one: `now` if there is more to read, `new` if all was read, `later`
-   * if the catalogue is full.
+   * Sends one request. Returns when to send the next one: `now` if there is more to read or the wait brought nothing,
+   * `new` if all was read, `later` if the catalogue is full.
    */
   async #poll(): Promise<"now" | "new" | "later"> {
     const node = this.#nodes.node(this.#number);
@@ -128,6 +128,7 @@ export class LogFollower {
     // The first request is answered at once, because a listing needs to know how far the log reaches.
     const waitMs = this.#inTouch ? CHANGES_WAIT_MS : 0;
     const body = { changes: { after, limit: CHANGES_MAX, waitMs, heads: true } };
+    const askedMs = this.#runtime.clock.monotonicMs();
     const { changes } = await this.#nodes.call(this.#number, 0, body, waitMs + QUORUM_TIMEOUT_MS);
     if (this.#stopped) return "later";
     if (!changes)
@@ -146,7 +147,8 @@ export class LogFollower {
     if (this.#hurried()) this.#catalogue.commit();
     this.#inTouch = true;
     this.#untaken = "";
-    return changes.through < changes.current ? "now" : "new";
+    const isIdle = changes.current === after && this.#answeredMs - askedMs >= FOLLOW_PAUSE_MS;
+    return isIdle || changes.through < changes.current ? "now" : "new";
   }
 
   #noteGeneration(generation: number, incarnation: string): void {

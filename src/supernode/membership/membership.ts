@@ -5,6 +5,7 @@
  * A DataNode is its disk: a number belongs to one disk identity for ever, and a wiped disk joins as a new node (I2).
  */
 
+import { nextRunMs } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -255,7 +256,7 @@ export class Membership {
   }
 
   #armTick(): void {
-    this.#cancelTick = this.#runtime.timers.after(HEARTBEAT_MS, () => {
+    this.#cancelTick = this.#runtime.timers.after(nextRunMs(this.#runtime.timers, HEARTBEAT_MS), () => {
       this.#armTick();
       this.#tick();
     });

@@ -79,11 +79,11 @@ export class Leaving {
   /** Replaces the DataNodes that have been down for too long, and removes dead ones that hold nothing any more. */
   async #check(): Promise<void> {
     const { runtime, maps } = this.#parts;
-    await storedOrLogged(
-      runtime.log,
-      maps.change((map) => ({ map: this.#withoutLost(withoutEmptyDead(map)) })),
-      this.#worker,
-    );
+    // Even a change that changes nothing is confirmed by the other SuperNodes.
+    if (this.#overdue(maps.map).length > 0 || withoutEmptyDead(maps.map) !== maps.map) {
+      const changed = maps.change((map) => ({ map: this.#withoutLost(withoutEmptyDead(map)) }));
+      await storedOrLogged(runtime.log, changed, this.#worker);
+    }
     this.#worker.advance();
   }
 

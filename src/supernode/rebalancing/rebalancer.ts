@@ -257,6 +257,9 @@ export class Rebalancer {
     if (before.length > 0) {
       await this.#order(before);
       this.#remaining.note(this.#itemsCopied(), this.#runtime.clock.monotonicMs());
+    } else {
+      this.#plan(this.#maps.map);
+      if (this.#moves.length === 0) return false; // this spares the other SuperNodes a confirmation
     }
     if (this.#worker.isStopped) return false;
     const steps = await this.#maps.change((map) => {

@@ -5,7 +5,7 @@
  * therefore share heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
 
-import { Pauses, sleep } from "../../core/base/concurrency/sleep.ts";
+import { nextRunMs, Pauses, sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { compareTerms } from "../../core/cluster/map/votes.ts";
@@ -193,7 +193,7 @@ export class Leadership implements Majority {
     const all = [...peers.others(), ...(this.#proposed ? peers.others(this.#proposed) : [])];
     const members = new Map(all.map((member) => [member.number, member]));
     for (const member of members.values()) if (isRegular || this.#link(member.number).open === 0) void this.#call(member);
-    if (members.size > 0) this.#cancelTick ??= runtime.timers.after(LEAD_MS, () => this.#tick());
+    if (members.size > 0) this.#cancelTick ??= runtime.timers.after(nextRunMs(runtime.timers, LEAD_MS), () => this.#tick());
   }
 
   async #call(member: SuperNodeMember): Promise<void> {

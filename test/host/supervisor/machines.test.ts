@@ -1,6 +1,7 @@
 /** The decisions of `qdfs server` with a list. test/e2e/machines-*.test.ts run them with real processes. */
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { Agent } from "node:http";
 import { join } from "node:path";
 import { writeIdentity } from "../../../src/adapters/storage/files/identity.ts";
 import { clusterShapeOf, requireSeparatePorts } from "../../../src/cli/machines/machine-flags.ts";
@@ -192,6 +193,20 @@ describe("a start", () => {
     expect(check(of("node2", "b", "c2"), of("node3", "c", "c3"))).toContain("as node2 and node3");
     expect(() => check(of("node2", "b", "c2"), of("node3", "b", "c2"))).toThrow("most of the listed machines");
     expect(() => check(of("node2", "b"), of("node3", "b"))).toThrow("most of the listed machines");
+  });
+
+  test("asks again on a kept connection, and finds a machine that has restarted", async () => {
+    const [port, machineKey, agent] = [await freePort(), machineKeyOf(SECRET), new Agent({ keepAlive: true })];
+    const sockets = new Set();
+    agent.on("free", (socket) => sockets.add(socket));
+    const ask = () => askMachine(`127.0.0.1:${port}`, machineKey, agent);
+    for (const name of ["node1", "node2"]) {
+      const close = serveMachinePort({ host: "127.0.0.1", port, machineKey, report: () => empty(name) });
+      for (let round = 0; round < 3; round += 1) expect(await ask()).toEqual(empty(name));
+      close();
+      expect(await ask()).toBe("silent");
+    }
+    expect(sockets.size).toBe(2);
   });
 
   test("believes only a machine that has the same secret", async () => {

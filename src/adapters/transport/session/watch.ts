@@ -37,9 +37,11 @@ export class SessionWatch {
   }
 
   /** Called for each new call. */
-  expect({ calledAtMs, deadlineMs }: PendingCall): void {
-    const delayMs = Math.min(SESSION_PING_MS, deadlineMs - calledAtMs);
-    if (calledAtMs + delayMs < this.#wakeAtMs) this.#wakeIn(delayMs);
+  expect({ calledAtMs, deadlineMs, longPollMs }: PendingCall): void {
+    // A long poll that is alone postpones the timer, which then never fires on an idle session.
+    const isIdle = longPollMs > 0 && this.#pending.size === 1 && this.#owedSinceMs === Number.POSITIVE_INFINITY;
+    const delayMs = Math.min(SESSION_PING_MS + (isIdle ? longPollMs : 0), deadlineMs - calledAtMs);
+    if (isIdle || calledAtMs + delayMs < this.#wakeAtMs) this.#wakeIn(delayMs);
   }
 
   /** Called when something is received. Returns the time. */

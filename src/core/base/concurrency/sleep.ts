@@ -3,14 +3,30 @@ export function sleep(timers: { after(delayMs: number, run: () => void): unknown
   return new Promise((resolve) => void timers.after(delayMs, resolve));
 }
 
-const TICK_MS = 200;
+const TICK_MS = 250;
+/** Timers may fire this much too early. */
+const EARLY_MS = 5;
+/** Longer periods cause few wake-ups, and their first run should not come much too early. */
+const ALIGNED_MS_MAX = 2_000;
 
 /**
- * The delay until the next tick, for checks that run five times a second. Waking an idle process costs more CPU time than such a
- * check, so they all run at the same moments. A tick that is less than half a period away is skipped, as timers may fire early.
+ * The delay until the next multiple of `periodMs`. Waking an idle process costs more CPU time than most periodic checks, so they
+ * all run at the same moments. A period that is long, or is not a whole number of ticks, is returned as it is.
  */
-export function untilNextTickMs(monotonicMs: number): number {
-  return (Math.round(monotonicMs / TICK_MS) + 1) * TICK_MS - Math.floor(monotonicMs);
+export function untilNextTickMs(monotonicMs: number, periodMs: number = TICK_MS): number {
+  if (periodMs < TICK_MS || periodMs > ALIGNED_MS_MAX || periodMs % TICK_MS !== 0) return periodMs;
+  return (Math.floor((monotonicMs + EARLY_MS) / periodMs) + 1) * periodMs - Math.floor(monotonicMs);
+}
+
+export interface AlignedTimers {
+  after(delayMs: number, run: () => void): unknown;
+  /** Shortens the delay of a periodic task, so that it shares a wake-up with others. Virtual timers have no need for that. */
+  aligned?(periodMs: number): number;
+}
+
+/** The delay before the next run of a periodic task. */
+export function nextRunMs(timers: AlignedTimers, periodMs: number): number {
+  return timers.aligned?.(periodMs) ?? periodMs;
 }
 
 /** Waits for this long, or until the signal fires. */

@@ -4,6 +4,7 @@
  */
 
 import { type Client, connect } from "../../../client/connect.ts";
+import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies } from "../../../core/base/units.ts";
@@ -68,7 +69,7 @@ export class ClusterTasks {
     const startedMs = performance.now();
     let reachedMs = startedMs;
     let isOpen = false;
-    for (; !this.#isStopped; await Bun.sleep(POLL_MS)) {
+    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), POLL_MS))) {
       const isBusy =
         !isOpen ||
         this.#hasPredecessor ||

@@ -1,6 +1,7 @@
 /** The start of a machine, until it is a member: it asks the others, and then founds a cluster, joins one, or resumes. */
 
 import { createHash, randomBytes } from "node:crypto";
+import type { Agent } from "node:http";
 import type { Client } from "../../../client/client.ts";
 import { connect } from "../../../client/connect.ts";
 import { adminSeedOf, formatClusterSecret, machineKeyOf, SECRET_BYTES } from "../../../core/access/cluster-secret.ts";
@@ -35,9 +36,10 @@ export async function askOthers(
   { list, own, port }: MachineOptions,
   machineKey: string,
   among: readonly ListedMachine[] = list,
+  agent?: Agent,
 ): Promise<Answers> {
   const ask = async (name: string) =>
-    [name, await askMachine(formatAddress(name, port + MACHINE_PORT_OFFSET), machineKey)] as const;
+    [name, await askMachine(formatAddress(name, port + MACHINE_PORT_OFFSET), machineKey, agent)] as const;
   return new Map(await Promise.all(among.flatMap(({ name }) => (name === own.name ? [] : ask(name)))));
 }
 

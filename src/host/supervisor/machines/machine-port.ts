@@ -112,9 +112,13 @@ export function serveMachinePort(options: MachinePortOptions | Pick<MachinePortO
 }
 
 /** Asks the machine at HOST:PORT for its report. It never rejects, and takes at most ASK_MS. */
-export async function askMachine(address: string, machineKey: string): Promise<MachineAnswer> {
+export async function askMachine(address: string, machineKey: string, agent?: Agent): Promise<MachineAnswer> {
   const nonce = randomUUID();
-  const reply = await exchange(address, { route: REPORT_ROUTE, nonce, proof: proofOf(machineKey, "request", nonce) }, ASK_MS);
+  const reply = await exchange(
+    address,
+    { route: REPORT_ROUTE, nonce, proof: proofOf(machineKey, "request", nonce), agent },
+    ASK_MS,
+  );
   if ("failure" in reply) return silenceOf(reply.code);
   if (reply.proof === "refused") return "other-secret";
   const report = isSameSecret(reply.proof, proofOf(machineKey, "report", nonce, reply.body)) ? parseJson(reply.body) : undefined;
@@ -160,19 +164,21 @@ interface Question {
   readonly nonce: string;
   readonly proof: string;
   readonly body?: string;
+  /** Keeps connections open. Without it, the request has a connection of its own. */
+  readonly agent?: Agent | undefined;
 }
 
 type Reply = { readonly proof: string; readonly body: string } | { readonly failure: string; readonly code: string | undefined };
 
-/** One request on its own connection. It never rejects. */
-async function exchange(address: string, { route, nonce, proof, body }: Question, timeoutMs: number): Promise<Reply> {
+/** Sends one request. It never rejects. */
+async function exchange(address: string, { route, nonce, proof, body, agent }: Question, timeoutMs: number): Promise<Reply> {
   const { promise, resolve } = Promise.withResolvers<Reply>();
   const fail = ({ message, code }: { message: string; code?: string }): void => resolve({ failure: message, code });
-  const headers = { [NONCE]: nonce, [PROOF]: proof, connection: "close" };
+  const headers = { [NONCE]: nonce, [PROOF]: proof, connection: agent ? "keep-alive" : "close" };
   const { host: name, port } = parseAddress(address);
   const host = await peerAddresses.resolve(name);
   // A separate agent bypasses any proxy in the environment.
-  const options = { host, port, path: route, method: body ? "POST" : "GET", headers, agent: new Agent() };
+  const options = { host, port, path: route, method: body ? "POST" : "GET", headers, agent: agent ?? new Agent() };
   const asking = request(options, (response) => {
     peerAddresses.reached(name, response.socket.remoteAddress);
     let text = "";

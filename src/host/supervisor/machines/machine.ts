@@ -3,7 +3,9 @@
  * servers, and never waits for the network. One does what needs the cluster (cluster-tasks.ts). The third ends the machine if
  * the others have gone on without it.
  */
+import { Agent } from "node:http";
 import { isDeepStrictEqual } from "node:util";
+import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { isWildcard } from "../../../core/cluster/map/hosts.ts";
@@ -124,9 +126,13 @@ export class Machine {
 
   /** The machines that were silent at the start may answer at any time. @throws QdfsError as refuseIfGivenUp and checkRivals */
   async #watchOthers({ state, servers }: Member): Promise<void> {
-    const ask = (among?: readonly ListedMachine[]) => askOthers(this.#options, this.#entering.machineKey, among);
-    for (; !this.#isStopped; await Bun.sleep(WATCH_MS)) {
-      const answers = await ask(superNodeMachines(this.#options.list));
+    const ask = (among?: readonly ListedMachine[], agent?: Agent) =>
+      askOthers(this.#options, this.#entering.machineKey, among, agent);
+    // A kept connection may have broken. Its machine then seems silent for one round, from which nothing is concluded.
+    const kept = new Agent({ keepAlive: true });
+    this.#closePorts.push(() => kept.destroy());
+    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), WATCH_MS))) {
+      const answers = await ask(superNodeMachines(this.#options.list), kept);
       refuseIfGivenUp(state, answers);
       await this.#adoptRenames({ state, servers }, renamesIn(answers, state.record.clusterId));
       const own = this.#report();
@@ -177,6 +183,6 @@ export class Machine {
   }
 
   async #keepServers({ servers }: Member): Promise<void> {
-    for (; !this.#isStopped; await Bun.sleep(POLL_MS)) servers.startMembers();
+    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), POLL_MS))) servers.startMembers();
   }
 }
