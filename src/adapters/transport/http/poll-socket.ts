@@ -67,13 +67,14 @@ export class PollSocket {
   async call(path: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
     const [opened, index] = [this.#opened, POLLED_PATHS.indexOf(path)];
     if (opened === undefined || opened.receive || index < 0 || request.length > POLL_REQUEST_BYTES_MAX) return undefined;
-    const { promise, resolve } = Promise.withResolvers<unknown>();
-    opened.receive = resolve;
+    const answered = new Promise<unknown>((resolve) => {
+      opened.receive = resolve;
+    });
     this.#noteUse();
     opened.socket.send(Buffer.concat([Uint8Array.of(index), opened.requests.encode(path, request)]));
     let data: unknown;
     try {
-      data = await unlessAborted(promise, signal);
+      data = await unlessAborted(answered, signal);
       if (data instanceof ArrayBuffer) return opened.answers.decode(path, Buffer.from(data));
     } catch (error) {
       this.#end(opened); // a late answer would be taken for that of the next call
