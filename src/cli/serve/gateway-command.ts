@@ -42,7 +42,7 @@ export abstract class GatewayCommand extends ServiceCommand {
   });
   readonly oidc = Option.String("--oidc", {
     description:
-      "FILE let people and programs sign in through the OpenID Connect providers in this file (see docs/reference/oidc.md)",
+      "FILE let people and programs sign in through the OpenID Connect providers in this file (see docs/guides/single-sign-on.md)",
   });
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",

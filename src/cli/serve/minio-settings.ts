@@ -24,7 +24,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     /^MINIO_(KMS|SSE)_/,
     "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/encryption.md)",
   ],
-  [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/reference/oidc.md)"],
+  [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/guides/single-sign-on.md)"],
   [
     /^MINIO_IDENTITY_|^MINIO_POLICY_/,
     "qdfs has its own users and OpenID Connect, but no other identity providers or plugins (see docs/guides/users.md)",

@@ -54,7 +54,7 @@ export function providersInFile(file: string): readonly ProviderConfig[] {
     if (!PROVIDER_NAME.test(name)) throw mistake(NAME_RULE);
     return providerOf(name, settingsIn(table, mistake), dirname(file), mistake);
   });
-  if (providers.length === 0) throw new QdfsError("BAD_USAGE", `${file} defines no provider (see docs/reference/oidc.md)`);
+  if (providers.length === 0) throw new QdfsError("BAD_USAGE", `${file} defines no provider (see docs/guides/single-sign-on.md)`);
   return distinctProviders(providers);
 }
 

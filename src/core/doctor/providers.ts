@@ -15,7 +15,7 @@ function problems(gateways: readonly GatewayPort[]): readonly DoctorFinding[] {
     (port.providers ?? []).flatMap(({ problem }) => (problem === "" ? [] : oneLine(`${formatPort(port)}: ${problem}`))),
   );
   if (examples.length === 0) return [];
-  const fix = ["# correct the provider or its configuration (docs/reference/oidc.md); gateways check again every minute"];
+  const fix = ["# correct the provider or its configuration (docs/guides/single-sign-on.md); gateways check again every minute"];
   return [finding("oidc-problem", "warning", "signing in through an OpenID Connect provider may fail", { examples, fix })];
 }
 

@@ -34,7 +34,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` is refused unless the cluster is encrypted",
     "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](migration.md#webhooks)",
-    MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](oidc.md#minios-variables)",
+    MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](../guides/single-sign-on.md#minios-variables)",
     MINIO_STS_DURATION: "the maximum duration of an OpenID Connect session",
     MINIO_CONFIG_ENV_FILE: "refused, unless it has the value of MinIO's image and names no file",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":

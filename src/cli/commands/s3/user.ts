@@ -148,7 +148,7 @@ class UserRevokeCommand extends UserCommand {
       Sessions are not stored, so a mistyped subject cannot be detected. PROVIDER alone ends the sessions of all its subjects.
 
       Tokens that the provider has issued so far are refused too, but a new token works. So remove the person at the provider
-      first. See docs/reference/oidc.md.
+      first. See docs/guides/single-sign-on.md.
     `,
     examples: [
       ["End the sessions of one person", "$0 user revoke sso=5d1c7e52-9b0a-4f6e-8c3d-2a7b41e0f9c6"],
