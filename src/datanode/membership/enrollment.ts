@@ -8,21 +8,27 @@ import {
   signatureOf,
   textForTlsKey,
 } from "../../core/access/keys.ts";
+import { backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
 import type { EnrollReply, EnrollRequest } from "../../core/wire/messages.ts";
-import { retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
+import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
+
+/** How often a DataNode that has keys asks for new ones. It must give up, because the SuperNodes may be waiting for it. */
+const RENEWAL_ATTEMPTS = 6;
 
 /**
- * Requests this DataNode's name and keys. `supernodes` must authenticate with a join token. With `shouldRetry`, the request is
- * retried until a SuperNode answers.
+ * Requests this DataNode's name and keys. `supernodes` must authenticate with a join token. With `shouldWait`, the request is
+ * retried until a SuperNode answers. Otherwise it is still retried a few times: an unanswered request may have replaced the
+ * old keys, and the SuperNode then accepts only the same request.
  * @throws QdfsError NOT_ALLOWED, WRONG_CLUSTER; DISK_REFUSED if this member already has keys
  */
 export async function enroll(
   runtime: Runtime,
   supernodes: SuperNodes,
   { diskId, clusterId }: Pick<EnrollRequest, "diskId" | "clusterId">,
-  shouldRetry: boolean,
+  shouldWait: boolean,
 ): Promise<Omit<ServerKeys, "ca">> {
   const own = newMemberKey();
   const tls = newTlsKey();
@@ -30,9 +36,10 @@ export async function enroll(
   const proof = signatureOf(textForTlsKey(tlsKey), own);
   const request: EnrollRequest = { key: publicPartOf(own), tlsKey, diskId, clusterId, proof };
   const ask = (supernode: SuperNodeApi): Promise<EnrollReply> => supernode.enroll(request);
-  const { server, certificate } = await (shouldRetry
+  const between = backoff(runtime, RECONNECT_MAX_MS, RECONNECT_MAX_MS);
+  const { server, certificate } = await (shouldWait
     ? retryUntilAnswered(runtime, () => supernodes.call(ask))
-    : supernodes.call(ask));
+    : retry<EnrollReply>({ limit: RENEWAL_ATTEMPTS, on: isAway, between }, () => supernodes.call(ask)));
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 
