@@ -28,10 +28,11 @@ export class TlsSniffer implements Listening {
 
   constructor({ host, port, serve }: TlsSnifferOptions) {
     this.port = port;
-    this.#secure = serve(INNER_HOST, true);
-    this.#plain = serve(INNER_HOST, false);
     this.#front = peekingServer((socket, first) => this.#pass(socket, first));
     this.#front.listen({ host, port, reusePort: true });
+    // These start last, because the system chooses their ports, and could choose the public one while it is free.
+    this.#secure = serve(INNER_HOST, true);
+    this.#plain = serve(INNER_HOST, false);
   }
 
   get pendingRequests(): number {
