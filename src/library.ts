@@ -29,7 +29,7 @@ export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   refuseMisplacedAddress(options);
   await loadHashes();
-  const client = await connectClient(options);
+  const client = await connectClient(options, { usesPollSockets: false });
   const runtime = realRuntime("quiet");
   const can = (question: AccessQuestion) => explainAccess(client, runtime, question);
   return new Client(client, Object.assign(new UserAdministration(client, runtime), { can }));

@@ -44,9 +44,10 @@ type InternalOptions = Partial<
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
+ * Without `usesPollSockets`, all control calls stay on HTTP, whose idle connections do not keep the process alive.
  * @throws QdfsError CLUSTER_UNREACHABLE after about 4.5 s
  */
-export async function connect(options: ConnectOptions & InternalOptions = {}): Promise<Client> {
+export async function connect(options: ConnectOptions & InternalOptions = {}, { usesPollSockets = true } = {}): Promise<Client> {
   const runtime = options.runtime ?? realRuntime();
   const cacheDir = options.cacheDir === undefined ? defaultCacheDir(process.env) : options.cacheDir;
   const given = options.addresses?.flatMap((one) => parseAddresses(one)) ?? environmentAddresses(process.env.QDFS_SUPERNODE);
@@ -88,8 +89,10 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     cacheGroup: options.cacheGroup,
     isLocal,
     traceparent: options.traceparent,
-    ...connectionsWith(runtime, credentials, clusterId, forChunks()),
-    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, forChunks())),
+    ...connectionsWith(runtime, credentials, clusterId, forChunks(), usesPollSockets),
+    onBehalfOf:
+      credentials &&
+      ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, forChunks(), usesPollSockets)),
   });
   return client;
 }
@@ -100,10 +103,11 @@ function connectionsWith(
   credentials: Credentials | undefined,
   meant: () => string,
   forChunks: HttpConnections,
+  usesPollSockets: boolean,
 ): Connections {
   const bulk = new HttpBulkClient(runtime, credentials, forChunks);
   return {
-    control: new HttpControlDialer(runtime, credentials, meant),
+    control: new HttpControlDialer(runtime, credentials, meant, usesPollSockets),
     sessions: (counter, clusterId) =>
       new WebSocketSessionDialer(
         runtime,

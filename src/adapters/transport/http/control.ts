@@ -81,7 +81,7 @@ class Connection {
   readonly #runtime: Runtime;
   readonly #address: string;
   readonly #requests: HttpRequests;
-  readonly #polls: PollSocket;
+  readonly #polls: PollSocket | undefined;
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
   /** The transport to the server (HTTP or gRPC). It is detected at the first call, and again after a failure. */
@@ -89,18 +89,24 @@ class Connection {
   /** See ControlConnection. */
   server: string | undefined;
 
-  constructor(runtime: Runtime, address: string, credentials: Credentials | undefined, clusterId: () => string) {
+  constructor(
+    runtime: Runtime,
+    address: string,
+    credentials: Credentials | undefined,
+    clusterId: () => string,
+    usesPollSocket: boolean,
+  ) {
     this.#runtime = runtime;
     this.#clusterId = clusterId;
     this.#address = address;
     this.#credentials = credentials;
     this.#requests = new HttpRequests(runtime);
-    this.#polls = new PollSocket(runtime.timers, this.#requests);
+    this.#polls = usesPollSocket ? new PollSocket(runtime.timers, this.#requests) : undefined;
   }
 
   close(): void {
     this.#requests.close();
-    this.#polls.close();
+    this.#polls?.close();
   }
 
   /** Fails at once if the connection is refused, and after CONTROL_CALL_MS if the call is not answered. */
@@ -137,7 +143,7 @@ class Connection {
   }
 
   async #find(): Promise<Exchange> {
-    this.#polls.close(); // the address may lead to another server now
+    this.#polls?.close(); // the address may lead to another server now
     const link = await this.#requests.run(CONNECT_MS, (signal) => findLink(this.#address, signal, this.#credentials));
     if (link !== undefined) return (path, request) => this.#post(link, path, request);
     const { GrpcConnection } = await import("../grpc/control.ts");
@@ -149,13 +155,13 @@ class Connection {
     checkRole(link, path, this.#address);
     this.server = link.server;
     return await this.#requests.run(CONTROL_CALL_MS, async (signal) => {
-      const polled = await this.#polls.call(path, request, signal);
+      const polled = await this.#polls?.call(path, request, signal);
       if (polled !== undefined) return polled;
       const body = new Uint8Array(request.buffer, request.byteOffset, request.length);
       const headers = { [CLUSTER_HEADER]: this.#clusterId() };
       const response = await ask(link, path, { method: "POST", headers, body, signal });
       if (!response.ok) throw errorIn(response.status, await response.text());
-      this.#polls.noteAnswer(path, link, headers);
+      this.#polls?.noteAnswer(path, link, headers);
       return new Uint8Array(await response.arrayBuffer());
     });
   }
@@ -171,16 +177,18 @@ export class HttpControlDialer implements ControlDialer {
   readonly #runtime: Runtime;
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
+  readonly #usesPollSockets: boolean;
 
   /** `credentials` are needed for a secure cluster. `clusterId` returns the expected cluster, or "" to accept any. */
-  constructor(runtime: Runtime, credentials?: Credentials, clusterId = () => "") {
+  constructor(runtime: Runtime, credentials?: Credentials, clusterId = () => "", usesPollSockets = true) {
+    this.#usesPollSockets = usesPollSockets;
     this.#runtime = runtime;
     this.#credentials = credentials;
     this.#clusterId = clusterId;
   }
 
   connect(address: string): ControlConnection {
-    const connection = new Connection(this.#runtime, address, this.#credentials, this.#clusterId);
+    const connection = new Connection(this.#runtime, address, this.#credentials, this.#clusterId, this.#usesPollSockets);
     const api = calledApi((path, request) => connection.call(path, request), this.#credentials?.checkMap);
     return {
       ...api,
