@@ -237,3 +237,41 @@ test("a file that a crash has left beside a dropped copy is deleted by the scrub
   await cluster.until(client.scrub(1, { start: true }));
   eventually(1.5);
 });
+
+test.if(LONG).each([COPIES, TWO_ONE].flatMap((code) => [0, 1, 2, 3].map((down) => ({ code, down }))))(
+  "copied parts keep their shared chunks through a drain and the purge of their source: %j",
+  async ({ code, down }) => {
+    await start(4, TWO_ONE);
+    await set(code);
+    const spacePerByte = code === COPIES ? 3 : 1.5;
+    eventually(spacePerByte);
+    const purge = async (path: string): Promise<void> => {
+      await cluster.until(client.remove(path));
+      cluster.runtime.advance(1_000);
+      await cluster.until(client.purge(path, { trash: true, versions: true, uploads: false, olderThanMs: 0 }));
+    };
+    const source = await cluster.until(client.get("/f"));
+    const upload = await cluster.until(client.uploads.begin("/g", {}, ""));
+    await cluster.until(cluster.superNode.leave({ node: 4, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+    if (down > 0) cluster.crash(down);
+    const chunkAt = (index: number) => BYTES.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES);
+    const [indexes, parts] = [[5, 1, 1, 2], []];
+    for (const index of indexes) {
+      const range = { source, startByte: index * CHUNK_BYTES, sizeBytes: CHUNK_BYTES, content: once(chunkAt(index)) };
+      parts.push(await cluster.until(client.uploads.copy(upload, parts.length + 1, range, () => ({}))));
+      cluster.runtime.advance(300);
+    }
+    // The first part is written instead if its request goes to the node that has just crashed.
+    expect(parts.slice(1).map(({ version }) => version.extents[0].first)).toEqual(indexes.slice(1));
+    if (down > 0) cluster.restart(down);
+    cluster.runtime.advance(3_000);
+    await purge("/f");
+    cluster.runtime.advanceUntil(() => cluster.disk(4).files.names().length === 0, 120_000);
+    expect(cluster.disk(4).files.names()).toEqual([]);
+    await cluster.until(client.uploads.complete(upload, parts, {}, {}));
+    eventually(spacePerByte / 2);
+    expect(Buffer.concat(indexes.map(chunkAt)).equals(await read("/g"))).toBe(true);
+    await purge("/g");
+    eventually(0);
+  },
+);
