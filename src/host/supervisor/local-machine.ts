@@ -44,6 +44,7 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
     import("./up-directory.ts"),
   ]);
   let why = `${paths[0]} has no machine.json that this user can read`;
+  let advice = "run the command as root or as the owner of the data directories";
   for (const path of paths) {
     try {
       const record = readMachineRecord(clusterRootOf(path), "recorded");
@@ -51,9 +52,10 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       why = error.message;
+      if (error.code === "WRONG_KEY") advice = "give the command the same encryption key as the server";
     }
   }
-  const hint = "run the command as root or as the owner of the data directories, or log in with a token: qdfs login TOKEN";
+  const hint = `${advice}, or log in with a token: qdfs login TOKEN`;
   throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
 }
 

@@ -1,5 +1,7 @@
 /** Which cluster a command reaches if it names none. */
 import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { SERVER_HEADER } from "../../../src/adapters/transport/server-hints.ts";
 import { findLocalMachine } from "../../../src/host/supervisor/local-machine.ts";
 import { MACHINE_PORT_OFFSET } from "../../../src/host/supervisor/machine-route.ts";
@@ -15,14 +17,14 @@ const redirect = (scheme, server) => () =>
   });
 
 /** Serves a SuperNode's port and the machine port. Returns what is found, and how often the machine port was asked. */
-async function find(superNode, directories) {
+async function find(superNode, directories, errorField = "code") {
   let asked = 0;
   const fetch = () => Response.json({ directories, asked: ++asked });
   for (;;) {
     using first = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: superNode });
     try {
       using _ = Bun.serve({ hostname: "127.0.0.1", port: first.port + MACHINE_PORT_OFFSET, fetch });
-      return [await findLocalMachine(first.port).catch(({ code }) => code), asked];
+      return [await findLocalMachine(first.port).catch((error) => error[errorField]), asked];
     } catch (error) {
       if (error.code !== "EADDRINUSE") throw error;
     }
@@ -41,4 +43,14 @@ test("the machine port is not asked if the cluster at the default address needs 
 test("a machine that is not a member yet is worth waiting for, and an unreadable record is not", async () => {
   expect(await find(redirect("https", "sn-1"), [])).toEqual(["CLUSTER_UNREACHABLE", 1]);
   expect(await find(redirect("https", "sn-1"), [newDirectory()])).toEqual(["ACCESS_DENIED", 1]);
+});
+
+test("a user who lacks the encryption key is told so, and is not told to become root", async () => {
+  const [root, current] = [newDirectory(), join(newDirectory(), "key")];
+  const hint = async () => (await find(redirect("https", "sn-1"), [root], "details"))[0].hint;
+  expect(await hint()).toStartWith("run the command as root");
+  writeFileSync(current, Buffer.alloc(32, 1));
+  writeMachineRecord(root, RECORD, { current });
+  writeFileSync(current, Buffer.alloc(32, 2));
+  expect(await hint()).toStartWith("give the command the same encryption key");
 });
