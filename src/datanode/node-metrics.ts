@@ -61,10 +61,18 @@ export class NodeMetrics {
     const lines: (readonly [string, string, number])[] = [
       ["qdfs_stored_files", "Files of which this node holds a copy.", files],
       ["qdfs_stored_bytes", "Bytes of content that this node holds.", bytes],
-      ["qdfs_coordinator_in_flight", "Operations queued or running.", this.#parts.coordinator.inFlight],
-      ["qdfs_replica_inbox", "Requests waiting for the next commit.", this.#parts.replica.depth],
-      ["qdfs_change_sequence", "Sequence number of the last committed accept.", this.#parts.store.sequence],
-      ["qdfs_catch_up_behind", "Changes at peers that are not checked yet.", this.#parts.repairs.catchUp.behind],
+      [
+        "qdfs_coordinator_in_flight",
+        "Queued or running operations that this DataNode coordinates.",
+        this.#parts.coordinator.inFlight,
+      ],
+      ["qdfs_replica_inbox", "Requests that are waiting for the next database commit.", this.#parts.replica.depth],
+      ["qdfs_change_sequence", "Sequence number of the last write that this DataNode has committed.", this.#parts.store.sequence],
+      [
+        "qdfs_catch_up_behind",
+        "Changes on other DataNodes that this DataNode still has to check for missed writes.",
+        this.#parts.repairs.catchUp.behind,
+      ],
       ["qdfs_catch_up_taken_total", "Files fetched from other DataNodes.", this.#parts.repairs.reconciler.takenCount],
       ["qdfs_bad_copies_total", "Copies found damaged, missing or outdated.", this.#parts.copyFaults.foundCount],
       ["qdfs_older_copies_total", "Copies found outdated.", this.#parts.copyFaults.olderCount],
@@ -74,7 +82,7 @@ export class NodeMetrics {
         this.#parts.copyFaults.repairedCount,
       ],
       ["qdfs_unrepaired_copies", "Copies that are damaged, missing or outdated now.", this.#parts.copyFaults.openCount],
-      ["qdfs_scrub_pass", "Scrub passes begun on this disk.", this.#parts.repairs.scrub.state?.pass ?? 0],
+      ["qdfs_scrub_pass", "Number of scrub passes that have started on this disk.", this.#parts.repairs.scrub.state?.pass ?? 0],
       ["qdfs_scrub_bytes", "Bytes read in the last scrub pass.", this.#parts.repairs.scrub.state?.bytes ?? 0],
       ["qdfs_free_bytes", "Free bytes on the disk.", freeBytes],
       ["qdfs_capacity_bytes", "Bytes that this node may use.", this.#parts.capacityBytes],
@@ -91,17 +99,17 @@ export class NodeMetrics {
     return [
       ...lines.map(([name, help, value]) => metric(name, help, [["", value]])),
       this.#parts.dispatcher.operations.metrics(),
-      durations("qdfs_commit_duration_seconds", "How long commits took, with their flush to the disk.", [["", commitTimes]]),
-      amounts("qdfs_commit_requests", "Requests that waited for each commit.", [["", commitSizes]]),
+      durations("qdfs_commit_duration_seconds", "Duration of database commits, including the disk flush.", [["", commitTimes]]),
+      amounts("qdfs_commit_requests", "Number of requests per database commit.", [["", commitSizes]]),
       durations("qdfs_flush_duration_seconds", "How long the disk took to flush a commit.", [["", this.#parts.store.flushTimes]]),
       this.#parts.peers.metrics(),
       workerMetrics(this.#parts.workers.report()),
       metric(
         "qdfs_proposals_total",
-        "Values proposed to the replicas. refused: another DataNode was changing the file.",
+        "Writes proposed to the replicas, by outcome. The outcome is refused if another DataNode was changing the file.",
         proposals,
       ),
-      metric("qdfs_alarms", "Alarms raised, by kind.", alarms),
+      metric("qdfs_alarms", "Number of problems that each active alarm of this DataNode reports, by kind.", alarms),
     ].join("");
   }
 
@@ -111,7 +119,7 @@ export class NodeMetrics {
     return [
       ["qdfs_mended_copies_total", "The old name of qdfs_repaired_copies_total.", copyFaults.repairedCount],
       ["qdfs_unmended_copies", "The old name of qdfs_unrepaired_copies.", copyFaults.openCount],
-      ["qdfs_operations_total", "Requests taken. qdfs_requests_total has them by kind.", load.total],
+      ["qdfs_operations_total", "Requests received. Prefer qdfs_requests_total, which counts them by kind.", load.total],
     ];
   }
 

@@ -18,16 +18,16 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
   const { mapVersion, files, bytes } = status;
   const leads = !isLeaderless(status);
   return [
-    metric("qdfs_files", "Files in the catalogue.", [["", files]]),
-    metric("qdfs_bytes", "Bytes of the files' current versions, counting one copy.", [["", bytes]]),
+    metric("qdfs_files", "Number of files in the catalogue, the SuperNode's index for listings.", [["", files]]),
+    metric("qdfs_bytes", "Total size of the current versions of all files, before replication.", [["", bytes]]),
     metric("qdfs_map_version", "Version of the cluster map.", [["", mapVersion]]),
-    metric("qdfs_catalogue_pending_files", "Files with changes that are not listed yet.", [["", pendingFiles]]),
-    metric("qdfs_supernode_leads", "1 when this SuperNode leads. Only then does it report on the DataNodes.", [
+    metric("qdfs_catalogue_pending_files", "Files whose latest changes do not appear in listings yet.", [["", pendingFiles]]),
+    metric("qdfs_supernode_leads", "1 if this SuperNode is the leader. Only the leader exports the metrics about DataNodes.", [
       ["", leads ? 1 : 0],
     ]),
     metric(
       "qdfs_standby_cluster_available",
-      "As qdfs_cluster_available, from a SuperNode that does not lead. Use it while none leads.",
+      "The same as qdfs_cluster_available, but reported by a standby SuperNode. Use it while there is no leader.",
       leads ? [] : [["", status.state === "unavailable" ? 0 : 1]],
     ),
     leads ? leaderGauges(status, asReported(map, status)) : "",
@@ -47,43 +47,49 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
       "1 when the SuperNode answers the leader.",
       supernodes.map(({ number, up }) => [`{supernode="${superNodeName(number)}"}`, up ? 1 : 0]),
     ),
-    metric(
-      "qdfs_supernode_failures_tolerated",
-      "How many more SuperNodes may fail, whichever they are, while the cluster can still change.",
-      [["", supernodesMayFail]],
-    ),
+    metric("qdfs_supernode_failures_tolerated", "How many more SuperNodes can fail while the others still form a majority.", [
+      ["", supernodesMayFail],
+    ]),
     metric("qdfs_cluster_ok", "1 when every replica of every partition is up and has room, and no shard is lost.", [
       ["", state === "ok" ? 1 : 0],
     ]),
     metric("qdfs_cluster_available", "1 when every file can be read and written.", [["", state === "unavailable" ? 0 : 1]]),
     metric(
       "qdfs_partitions",
-      "Partitions by state. short: a replica is away or full. unwritable: files can only be read. unreadable: neither.",
+      "Partitions by state: short (a replica is unavailable or full), unwritable (only reads work) or unreadable.",
       PARTITION_STATES.map((state) => [`{state="${state}"}`, partitions[state]]),
     ),
     metric(
       "qdfs_node_failures_tolerated",
-      "How many more DataNodes may fail, whichever they are, before some file cannot be read or written.",
+      "How many more DataNodes can fail, in the worst case, with every file still readable and writable.",
       [["", failuresTolerated(map, status.storage)]],
     ),
-    metric("qdfs_rebalance_partitions", "Partitions that change their replicas or quorum now, or wait for it.", [
-      [`{state="moving"}`, moving],
-      [`{state="waiting"}`, waiting],
-    ]),
+    metric(
+      "qdfs_rebalance_partitions",
+      "Partitions whose replicas or quorum are being changed (moving), or are queued for a change (waiting).",
+      [
+        [`{state="moving"}`, moving],
+        [`{state="waiting"}`, waiting],
+      ],
+    ),
     metric(
       "qdfs_repair_waiting_nodes",
-      "DataNodes for which repair waits. space: the rest of the disk is kept for clients. placement: it is down, and no other may take its place.",
+      "DataNodes whose repair is blocked, by reason: space (the free space is reserved for clients) or placement (the DataNode is down, and no other may take over its data).",
       [
         [`{reason="space"}`, raised.filter(({ alarm }) => alarm.kind === "repair-waits").length],
         [`{reason="placement"}`, raised.filter(({ alarm }) => alarm.kind === "replacement-waits").length],
       ],
     ),
-    metric("qdfs_trash_reach_seconds", "How far back the trash is complete: its setting, or less after automatic purging.", [
-      ["", (status.garbage?.trashReachMs || tombstoneGraceMs(policy)) / 1_000],
-    ]),
-    metric("qdfs_backup_timestamp_seconds", "When the SuperNode's state was last backed up, Unix epoch; 0: never.", [
-      ["", status.backedUpAtMs / 1_000],
-    ]),
+    metric(
+      "qdfs_trash_reach_seconds",
+      "How long deleted files stay in the trash: the configured period, or less after automatic purging.",
+      [["", (status.garbage?.trashReachMs || tombstoneGraceMs(policy)) / 1_000]],
+    ),
+    metric(
+      "qdfs_backup_timestamp_seconds",
+      "Unix time of the last backup of the SuperNode's state (not of the files), or 0 if there is none.",
+      [["", status.backedUpAtMs / 1_000]],
+    ),
     metric(
       "qdfs_node_up",
       "1 when the DataNode is up.",
@@ -91,23 +97,23 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
     ),
     metric(
       "qdfs_node_suspicion",
-      "Phi, the suspicion level: the higher, the less likely the DataNode is still alive (2 = suspect, 8 = down).",
+      "Phi, which grows while the DataNode's heartbeat is overdue. The DataNode counts as suspect at 2, and as down at 8.",
       ofNodes(({ suspicion }) => suspicion),
     ),
     metric(
       "qdfs_node_flaps",
-      "How often the DataNode vanished lately.",
+      "How often the DataNode has recently gone down without announcing a shutdown.",
       ofNodes(({ flaps }) => flaps),
     ),
     metric(
       "qdfs_node_held",
-      "1 while the DataNode is held back because it comes and goes.",
+      "1 while other DataNodes are preferred, because this DataNode has repeatedly gone down and up.",
       ofNodes(({ heldForMs }) => (heldForMs > 0 ? 1 : 0)),
     ),
     metric("qdfs_node_alarms", "Number of problems that each alarm reports, by DataNode and kind.", alarms),
-    metric("qdfs_quorum_n", "Replicas of each partition, by the policy.", [["", policy.n]]),
-    metric("qdfs_quorum_w", "Write quorum of the policy.", [["", policy.w]]),
-    metric("qdfs_quorum_r", "Read quorum of the policy.", [["", policy.r]]),
+    metric("qdfs_quorum_n", "The configured number of replicas of each file (N).", [["", policy.n]]),
+    metric("qdfs_quorum_w", "The number of replicas that must store a write (W).", [["", policy.w]]),
+    metric("qdfs_quorum_r", "The number of replicas that must answer a read (R).", [["", policy.r]]),
     storageGauges(status),
     ...(adaptive === null ? [] : [adaptiveCounters(adaptive)]),
   ].join("");
@@ -116,5 +122,5 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
 function adaptiveCounters({ moves, failed }: AdaptiveStatus): string {
   const ends = [["done", moves] as const, ["failed", failed] as const];
   const values = ends.map(([end, count]) => [`{end="${end}"}`, count] as const);
-  return metric("qdfs_quorum_moves_total", "Changes of an adaptive quorum, by how they ended.", values);
+  return metric("qdfs_quorum_moves_total", "Changes of an adaptive quorum, by result: done or failed.", values);
 }

@@ -10,7 +10,7 @@ test.each([
   ["copy", "qdfs has no command `copy`: use `qdfs cp`"],
   ["MOVE", "qdfs has no command `MOVE`: use `qdfs mv`"],
   ["undo", "qdfs has no command `undo`: use `qdfs restore`"],
-  ["cd", "qdfs cannot change the directory: use whole paths instead"],
+  ["cd", "qdfs cannot change the directory: use full paths instead"],
   ["quota", "qdfs has no command `quota`: use `qdfs bucket set NAME --quota SIZE`"],
   ["gateway", "qdfs has no command `gateway`: use `qdfs s3`"],
   ["frobnicate", 'unknown command "frobnicate"'],

@@ -124,7 +124,7 @@ export class OtlpTracer implements Tracer {
   }
 
   metrics(): string {
-    return metric("qdfs_trace_spans_total", "Steps of traces that the collector has taken, and those that were dropped.", [
+    return metric("qdfs_trace_spans_total", "Trace spans that the collector has accepted, or that were dropped.", [
       ['{outcome="sent"}', this.#sent],
       ['{outcome="dropped"}', this.#dropped],
     ]);

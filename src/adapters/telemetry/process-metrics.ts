@@ -35,7 +35,7 @@ export class EventLoopWatch {
   }
 
   metrics(): string {
-    const help = "How long a task that was due had to wait for others, sampled four times a second.";
+    const help = "Event loop lag: how late a scheduled task ran, sampled four times a second.";
     return durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]);
   }
 }
@@ -45,10 +45,10 @@ export function processMetrics(tracer?: Tracer): string {
   const files = openFiles();
   return [
     metric("qdfs_build_info", "The version of the program, as a label.", [[`{version="${VERSION}"}`, 1]]),
-    metric("qdfs_received_bytes_total", "Bytes of chunks, of S3 objects, and of requests on sessions.", [
+    metric("qdfs_received_bytes_total", "Bytes received as chunks, S3 objects and internal requests.", [
       ["", traffic.receivedBytes],
     ]),
-    metric("qdfs_sent_bytes_total", "Bytes of chunks, of S3 objects, and of answers on sessions.", [["", traffic.sentBytes]]),
+    metric("qdfs_sent_bytes_total", "Bytes sent as chunks, S3 objects and internal responses.", [["", traffic.sentBytes]]),
     metric("process_start_time_seconds", "When the process started, Unix epoch.", [["", startedSec]]),
     metric("process_cpu_seconds_total", "CPU time used.", [["", (user + system) / 1e6]]),
     metric("process_resident_memory_bytes", "Memory in use.", [["", process.memoryUsage.rss()]]),

@@ -49,7 +49,7 @@ export function workerMetrics(reports: readonly WorkerReport[]): string {
   return [
     metric("qdfs_worker_state", "1 for the state that a background worker is in, and 0 for its other states.", states),
     metric("qdfs_worker_done_total", "Units of work that a background worker has done.", counts("done")),
-    metric("qdfs_worker_remaining", "Units of work that a background worker knows to be left.", counts("remaining")),
+    metric("qdfs_worker_remaining", "Known units of work that a background worker still has to do.", counts("remaining")),
     metric("qdfs_worker_failures_total", "Failed attempts of a background worker.", failures),
   ].join("");
 }

@@ -86,11 +86,15 @@ export class GarbageCollector {
     return [
       ["qdfs_tombstones", "Deleted files that are not erased yet.", report.tombstones],
       ["qdfs_tombstones_erased_total", "Deleted files that this node has erased on all replicas.", report.erasedTombstones],
-      ["qdfs_orphan_chunks", "Chunks that no version named when they were last checked.", report.orphanChunks],
-      ["qdfs_orphan_bytes", "Bytes of these chunks.", report.orphanBytes],
+      ["qdfs_orphan_chunks", "Chunks that no file version referred to when they were last checked.", report.orphanChunks],
+      ["qdfs_orphan_bytes", "Total size of the chunks that no file version referred to.", report.orphanBytes],
       ["qdfs_doomed_chunks", "Chunks that are about to be deleted.", report.doomedChunks],
-      ["qdfs_collected_chunks_total", "Chunks that were deleted because no version named them.", report.collectedChunks],
-      ["qdfs_collected_bytes_total", "Bytes of these chunks.", report.collectedBytes],
+      [
+        "qdfs_collected_chunks_total",
+        "Chunks that were deleted because no file version referred to them.",
+        report.collectedChunks,
+      ],
+      ["qdfs_collected_bytes_total", "Bytes freed by deleting unreferenced chunks.", report.collectedBytes],
     ];
   }
 }

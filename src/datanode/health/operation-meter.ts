@@ -111,10 +111,10 @@ export class OperationMeter {
     return [
       durations(
         "qdfs_operation_duration_seconds",
-        "How long reads and changes took at the DataNode that clients sent them to. The outcome is done, or an error code.",
+        "Latency of reads and writes at the DataNode that received them. The label outcome is done or an error code.",
         series,
       ),
-      metric("qdfs_requests_total", "Requests received, by kind. An operation needs several.", requests),
+      metric("qdfs_requests_total", "Requests received, by kind. One read or write causes several requests.", requests),
     ].join("");
   }
 }

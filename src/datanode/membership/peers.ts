@@ -171,7 +171,7 @@ export class Peers {
     ]);
     return durations(
       "qdfs_peer_round_trip_seconds",
-      "Answer times of the replicas, including its own. An accept is on disk when it is answered; only some are measured.",
+      "Sampled response times of the replicas, including this DataNode. For a write (accept), they include the disk flush.",
       series,
     );
   }

@@ -104,12 +104,12 @@ export class Findings {
       ["qdfs_comparisons_total", "Completed comparisons with all peers.", this.rounds],
       [
         "qdfs_compare_late_total",
-        "Values, contents and chunks that this node had missed and fetched from other replicas.",
+        "File records, contents and chunks that this DataNode had missed, and fetched after a comparison.",
         this.late,
       ],
       [
         "qdfs_divergences_total",
-        "Values and contents that this disk had lost, or that differ between replicas; should be 0.",
+        "File records and contents that this disk had lost, or that differ between replicas. This should be 0.",
         this.lost + this.damaged,
       ],
       ["qdfs_compare_fetched_bytes_total", "Bytes fetched because comparisons found them missing.", this.bytes],

@@ -48,7 +48,7 @@ export function backupMetrics(backups: readonly BackupStatus[], sinceMs: number)
     ),
     metric(
       "qdfs_store_backup_success_timestamp_seconds",
-      "When the last successful backup to a target began, Unix epoch; 0: never.",
+      "Unix time at which the last successful backup to a target began, or 0 if there is none.",
       each(({ successAtMs }) => Math.floor((successAtMs ?? 0) / 1_000)),
     ),
     metric(

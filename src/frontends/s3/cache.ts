@@ -43,10 +43,10 @@ export class GatewayCache implements ChunkCache {
     ];
     return [
       metric("qdfs_s3_cache_hits_total", "Reads of chunks that the cache has answered.", byTier(memory.count, disk.count)),
-      metric("qdfs_s3_cache_hit_bytes_total", "Bytes that the cache has served by itself.", byTier(memory.bytes, disk.bytes)),
+      metric("qdfs_s3_cache_hit_bytes_total", "Bytes that were served from the cache.", byTier(memory.bytes, disk.bytes)),
       metric("qdfs_s3_cache_misses_total", "Reads of chunks that the cache had to fetch.", [["", miss.count]]),
-      metric("qdfs_s3_cache_miss_bytes_total", "Bytes that were served after a fetch.", [["", miss.bytes]]),
-      metric("qdfs_s3_cache_size_bytes", "The room that cached chunks take.", byTier(memoryBytes, diskBytes)),
+      metric("qdfs_s3_cache_miss_bytes_total", "Bytes that were served after a cache miss.", [["", miss.bytes]]),
+      metric("qdfs_s3_cache_size_bytes", "Size of the cached chunks, in memory and on disk.", byTier(memoryBytes, diskBytes)),
     ].join("");
   }
 

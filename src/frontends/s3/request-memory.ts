@@ -65,7 +65,7 @@ export class RequestMemory {
       ]) +
       metric(
         "qdfs_s3_stalled_responses_total",
-        "Responses that were cut off because they were not read while memory was short.",
+        "Downloads that were closed because the client had stopped reading while memory was short.",
         [["", this.#stalledCount]],
       )
     );

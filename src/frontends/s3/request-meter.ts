@@ -18,7 +18,7 @@ export class RequestMeter {
   }
 
   metrics(): string {
-    const help = "How long S3 requests took until their answer began, by method and status.";
+    const help = "Time to the first byte of the response to S3 requests, by method and status.";
     return durations("qdfs_s3_request_duration_seconds", help, [...this.#times]);
   }
 }
@@ -27,6 +27,6 @@ export class RequestMeter {
 export function gatewayCountMetrics(answering: number, restarts: number): string {
   return (
     metric("qdfs_s3_gateways", "Gateway processes that answer on this port.", [["", answering]]) +
-    metric("qdfs_s3_gateway_restarts_total", "How often one of them has died or failed to start.", [["", restarts]])
+    metric("qdfs_s3_gateway_restarts_total", "How often a gateway process has died or failed to start.", [["", restarts]])
   );
 }

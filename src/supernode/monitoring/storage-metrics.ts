@@ -13,7 +13,7 @@ export function storageGauges({ storage, nodes }: StatusReply): string {
   const ofNodes = (value: (node: NodeStatus) => number | undefined) =>
     storage ? nodes.map((node) => [`{node="${nodeName(node.node.number)}"}`, value(node) ?? 0] as const) : [];
   return [
-    metric("qdfs_code_shards", "Shards of each large chunk, by the erasure code; 0: chunks are stored as copies.", [
+    metric("qdfs_code_shards", "Shards per large chunk under the erasure code, or 0 if erasure coding is off.", [
       [`{kind="data"}`, k],
       [`{kind="parity"}`, m],
     ]),
@@ -21,13 +21,13 @@ export function storageGauges({ storage, nodes }: StatusReply): string {
       [`{form="copies"}`, copyBytes],
       [`{form="shards"}`, shardBytes],
     ]),
-    metric("qdfs_recoding_bytes", "Bytes of chunks that wait to be only shards, or to be copies again.", [
+    metric("qdfs_recoding_bytes", "Bytes of chunks whose conversion from copies to shards, or back, has not finished.", [
       [`{to="shards"}`, waitingBytes],
       [`{to="copies"}`, restoringBytes],
     ]),
     metric(
       "qdfs_stripes",
-      "Coded chunks by state. short: shards are lost or away. last: no more may be lost. unreadable: too few are within reach.",
+      "Erasure-coded chunks by state: short (shards are lost or unavailable), last (one more loss makes the chunk unreadable) or unreadable (too few shards are available).",
       [
         [`{state="whole"}`, spares.reduce((sum, count) => sum + count, 0) - thin],
         [`{state="short"}`, Math.max(0, thin - last)],
@@ -38,10 +38,12 @@ export function storageGauges({ storage, nodes }: StatusReply): string {
     metric("qdfs_unchecked_bytes", "Bytes of chunks that were written as shards, and whose parity is not checked yet.", [
       ["", storage?.uncheckedBytes ?? 0],
     ]),
-    metric("qdfs_stripes_moving", "Coded chunks whose shards wait to be moved or rebuilt.", [["", moving]]),
-    metric("qdfs_shard_places_waiting", "Places for shards, in all partitions, that no DataNode may take.", [
-      ["", waitingPlaces],
-    ]),
+    metric("qdfs_stripes_moving", "Erasure-coded chunks with shards that still have to be moved or rebuilt.", [["", moving]]),
+    metric(
+      "qdfs_shard_places_waiting",
+      "Shard positions, summed over all partitions, for which the placement rules allow no DataNode.",
+      [["", waitingPlaces]],
+    ),
     metric(
       "qdfs_node_shard_bytes",
       "Bytes of the shards that the DataNode holds.",

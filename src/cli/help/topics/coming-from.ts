@@ -12,13 +12,14 @@ export function comingFrom(): string {
 }
 
 const DIFFERENCES = `
-ls, cat, cp, mv, rm, mkdir, stat, du, find, tree and sync do what you expect. What differs from rclone, mc and Unix:
-* Paths are in the cluster, and a bucket is a top directory. Only \`put\`, \`get\` and \`sync\` use local files. In \`sync\`, a
-  path in the cluster is written as qdfs:/PATH.
-* A cluster gets a name with \`qdfs cluster add home HOST:PORT\`, as with \`mc alias\` or \`rclone config\`. Then home:/PATH is
-  a path in it.
-* \`put -r DIR PATH\` puts the contents of DIR under PATH. If PATH ends with /, it puts DIR itself there.
-* \`sync\` deletes only with --delete.
-* Every put makes a new version. \`restore\` restores an earlier version or a deleted file.
+ls, cat, cp, mv, rm, mkdir, stat, du, find, tree and sync do what you expect. qdfs differs from rclone, mc and Unix
+in these ways:
+* Paths refer to the cluster, and a bucket is a top-level directory. To copy from or to local files, use \`put\`, \`get\` or
+  \`sync\`. In \`sync\`, write a path in the cluster as qdfs:/PATH.
+* Name a cluster with \`qdfs cluster add home HOST:PORT\`, as with \`mc alias\` or \`rclone config\`. You can then write
+  home:/PATH for a path in that cluster.
+* \`put -r DIR PATH\` uploads the contents of DIR into PATH. If PATH ends with /, DIR becomes a subdirectory of PATH.
+* \`sync\` keeps extra files at the destination, unless you pass --delete.
+* Every put creates a new version. \`restore\` brings back an earlier version or a deleted file.
 * \`qdfs mount PATH DIR\` replaces \`rclone mount\`. It has no cache modes: when \`close\` returns, the file is stored.
-* -r is recursive, also for \`ls\`.`;
+* -r means recursive, even for \`ls\`, where it does not reverse the order.`;

@@ -4,7 +4,7 @@ import { paragraphs, type Term, termList } from "../layout.ts";
 export function exitCodes(): string {
   const codes = Object.entries(ERRORS).sort(([, a], [, b]) => a.exit - b.exit);
   const terms = codes.map(([code, { exit, meaning }], at) => termOf(codes[at - 1]?.[1].exit === exit ? "" : exit, code, meaning));
-  return [...paragraphs(EXPLANATION), "", ...termList([termOf(Exit.DONE, "", "done"), ...terms])].join("\n");
+  return [...paragraphs(EXPLANATION), "", ...termList([termOf(Exit.DONE, "", "success"), ...terms])].join("\n");
 }
 
 function termOf(exit: number | "", code: string, text: string): Term {
@@ -12,7 +12,10 @@ function termOf(exit: number | "", code: string, text: string): Term {
 }
 
 const EXPLANATION = `
-Exit codes of qdfs, and the error codes behind them.
+The list below shows each exit code of qdfs, and the errors that cause it. Several errors can share an exit code.
 
 With --json, a failing command ends with one line on stderr: {"error":{"code","message","retry","details"}}.
-retry is never, later or check (first find out whether the operation was done).`;
+The field "code" is a name from the list, and "retry" tells a script what to do:
+* never: repeating the command will not help until you have fixed the cause.
+* later: wait, and run the command again.
+* check: the operation may have taken effect. Find out whether it has before you repeat it.`;

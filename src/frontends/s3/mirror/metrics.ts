@@ -44,17 +44,17 @@ export function mirrorMetrics(mirrors: readonly MirrorStatus[], sinceMs: number)
   return [
     metric(
       "qdfs_mirror_age_seconds",
-      "How far the copy in a bucket is behind: the time since it was last complete, or since its mirror began.",
+      "Replication lag of a bucket: the time since its recovery point, or since the mirror began if there is none yet.",
       each(({ ageMs }) => (ageMs + sinceMs) / 1_000),
     ),
     metric(
       "qdfs_mirror_age_limit_seconds",
-      "The age above which the copy counts as behind: 15 minutes, and without a change feed also twice the interval of passes.",
+      "The lag above which a mirror counts as behind: 15 minutes, plus two intervals if the source is listed periodically.",
       each(({ ageMsMax }) => ageMsMax / 1_000),
     ),
     metric(
       "qdfs_mirror_complete_timestamp_seconds",
-      "Every write that the source acknowledged before this time is at the copy, Unix epoch; 0: it is not complete yet.",
+      "The recovery point as Unix time, or 0 if there is none yet. The target has every write acknowledged before it.",
       each(({ completeAtMs }) => completeAtMs / 1_000),
     ),
     metric(

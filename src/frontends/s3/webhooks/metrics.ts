@@ -16,7 +16,7 @@ export function webhookMetrics(
     durations("qdfs_webhook_request_duration_seconds", "How long webhooks took to accept a notification, or to fail.", times),
     metric(
       "qdfs_webhook_delay_seconds",
-      "Age of the oldest change of which the webhook was not notified yet; 0: there is none, or another gateway notifies it.",
+      "Age of the oldest change not yet delivered to the webhook, or 0 if there is none or another gateway delivers them.",
       notifiers.map((one) => [label(one), one.oldestMs === undefined ? 0 : Math.max(0, wallMs - one.oldestMs) / 1_000]),
     ),
     metric(
