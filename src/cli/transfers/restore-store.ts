@@ -51,8 +51,8 @@ export async function runRestore(admin: Administrator, source: Source, options: 
 }
 
 function summaryOf({ files, versions, sizeBytes, unchanged, buckets, users, keys }: RestoreResult, dryRun: boolean): string {
-  const others = Object.entries({ bucket: buckets, user: users, key: keys }).flatMap(([noun, count]) =>
-    count > 0 ? formatMany(count, noun) : [],
+  const others = Object.entries({ user: users, key: keys, bucket: buckets }).flatMap(([noun, count]) =>
+    count > 0 ? `${noun === "bucket" ? "the settings of " : ""}${formatMany(count, noun)}` : [],
   );
   const all = andList([`${formatMany(files, "file")} (${formatMany(versions, "version")}, ${formatSize(sizeBytes)})`, ...others]);
   return `${dryRun ? "would restore" : "restored"} ${all}${unchanged > 0 ? `; ${formatCount(unchanged)} unchanged` : ""}`;

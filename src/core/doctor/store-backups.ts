@@ -25,7 +25,8 @@ function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
 
 function runFinding(backup: BackupStatus): DoctorFinding | undefined {
   const { target, schedule, problem, successAtMs, ageMs, ageMsMax } = backup;
-  const fix = [shellCommand`qdfs backup --to ${target} --backup-key FILE`];
+  const command = shellCommand`qdfs backup --to ${target} --backup-key FILE`;
+  const fix = [successAtMs === null ? `${command}   # add --init if the target is new` : command];
   if (problem !== null) {
     const what = `the latest backup to ${target} has failed, and ${formatSuccess(backup)}`;
     return finding("backup-failed", schedule === null && successAtMs === null ? "note" : "warning", what, {
