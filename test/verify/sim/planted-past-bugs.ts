@@ -13,7 +13,7 @@ export const PAST_PART_BUGS: readonly PartBug[] = [
   bug("view-without-window", "a view answers for a time outside the window", VIEW_TEST, {
     file: "src/frontends/s3/gateway/views.ts",
     find: "if (exactness.isExact) return;",
-    replace: "if (view.atMs > 0) return;",
+    replace: "if (exactness.isExact || view.atMs > 0) return;",
   }),
   bug("view-checked-only-before", "a view does not notice that the window has moved during the read", VIEW_TEST, {
     file: "src/frontends/s3/gateway/views.ts",
