@@ -122,6 +122,7 @@ test("commands print only through Output, which applies both flags, unless they 
     "src/cli/commands/s3/user-transfer.ts", // user export -
     "src/cli/entry/run.ts", // --help and --version
     "src/cli/serve/child-gateway.ts", // messages to its parent process
+    "src/cli/transfers/backup-store.ts", // heartbeats for the server that has started it
     "src/cli/transfers/single-files.ts", // get FILE -
   ]);
 });

@@ -31,8 +31,11 @@ async function begin(method: string, more: Record<string, string> = {}, secretAc
 test("a valid signature authenticates the connection before the body is sent", async () => {
   using proved = spyOn(ConnectionGuard.prototype, "proved");
   const upload = { "Content-Length": "100", Expect: "100-continue" };
-  (await begin("PUT", upload, "another secret")).destroy();
-  expect(proved).not.toHaveBeenCalled();
+  const forged = await begin("PUT", upload, "another secret");
+  // The spy also sees the connections between the servers.
+  expect(forged.localPort).toBeNumber();
+  expect(proved).not.toHaveBeenCalledWith("127.0.0.1", forged.localPort);
+  forged.destroy();
   const socket = await begin("PUT", upload);
   expect(proved).toHaveBeenCalledWith("127.0.0.1", socket.localPort);
   socket.destroy();

@@ -79,7 +79,7 @@ test("a long poll needs few timers, and a call during it is watched as closely a
   const timers = spyOn(runtime.timers, "after");
   begin(1, 1_000);
   runtime.advance(700);
-  expect(timers).toHaveBeenCalledTimes(2);
+  expect(timers).toHaveBeenCalledTimes(1);
   begin(2, 0);
   runtime.advance(150);
   pending.take(2);
