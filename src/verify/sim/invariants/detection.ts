@@ -5,7 +5,7 @@
  */
 import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { joiningIn } from "../../../core/cluster/map/moves.ts";
-import { FLAP_HOLD_MS, FLAPS_FREE } from "../../../core/limits.ts";
+import { FLAP_HOLD_MS, FLAPS_FREE, HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { Clock } from "../../../core/ports.ts";
 import { type ClusterMap, type Node, NodeState } from "../../../core/wire/messages.ts";
 import type { Violations } from "../violation.ts";
@@ -50,6 +50,8 @@ export class DetectionInvariants implements DetectionObserver {
       const was = before.nodes.find(({ number }) => number === node.number);
       const seen = this.#of(node.number);
       if (was === undefined || isAway(was) || !isAway(node) || seen.away) continue;
+      // A node cannot be suspected before its next heartbeat is due. So this map was decided before its return, and stored late.
+      if (seen.vanished > 0 && this.#clock.monotonicMs() - seen.backMs < HEARTBEAT_MS) continue;
       seen.vanished += 1;
       seen.away = true;
     }
