@@ -147,11 +147,6 @@ export interface UserManagement {
   remove(accessKey: string): Promise<void>;
   /** Enables or disables a user or a service account. */
   setEnabled(accessKey: string, isEnabled: boolean): Promise<void>;
-  /**
-   * Ends the OpenID Connect sessions of `PROVIDER` or of `PROVIDER=SUBJECT`. Returns the name as logs show it. `forget` takes
-   * a provider that no gateway has any more out of the reports about access.
-   */
-  revokeSessions(name: string, options?: { readonly forget?: boolean | undefined }): Promise<string>;
   /** Replaces the secret key of a user or a service account, by default with a generated one. */
   setSecret(accessKey: string, secretKey?: string): Promise<UserCredentials>;
   addServiceAccount(user: string, options?: NewServiceAccountOptions): Promise<UserCredentials>;

@@ -59,6 +59,10 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     await this.change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { isEnabled })));
   }
 
+  /**
+   * Ends the OpenID Connect sessions of `PROVIDER` or of `PROVIDER=SUBJECT`. Returns the name as logs show it. `forget` takes
+   * a provider that no gateway has any more out of the reports about access.
+   */
   async revokeSessions(typed: string, { forget }: { readonly forget?: boolean | undefined } = {}): Promise<string> {
     const name = revokedName(typed);
     await this.change(revokeSessions(name, forget));
