@@ -26,6 +26,8 @@ export interface ObjectPutOptions extends PutOptions, ImportedOptions {
    * With `ifVersion`: the expected checksum of that version's attributes, so that the put also fails if they changed in place.
    */
   readonly ifAttributes?: string;
+  /** `sizeHintBytes` is the content's real size, so the last chunk is stored while the stream still verifies its digests. */
+  readonly isSizeExact?: boolean;
   /** Called after the last byte of the content, before the change is proposed. If it throws, nothing is changed. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */

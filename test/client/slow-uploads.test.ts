@@ -106,3 +106,32 @@ test.each([100, 1500])("an upload that is closed after %d ms of silence gives it
   await pass(10);
   expectAllFree();
 });
+
+test.each([
+  ["ends", undefined],
+  ["fails", "wrong digest"],
+  ["has more bytes", "more than the announced 200000 bytes"],
+])("content of a known size is stored before its stream %s, but only its end makes a version", async (how, message) => {
+  const map = testMap();
+  const c = testCluster(() => ({ ...map, policy: { ...map.policy, chunkSizeBytes: CHUNK } }));
+  const client = await c.client();
+  let versions = 0;
+  for (const node of [1, 2, 3])
+    c.sessions.scripts.set(node, ({ mutate }) => (mutate ? mutated(mutate, ++versions) : HELD_ABSENT));
+  let [durableBytes, beforeEnd] = [0, {}];
+  async function* content() {
+    yield BYTES.subarray(0, 200_000);
+    await new Promise((resolve) => c.runtime.timers.after(1000, resolve));
+    beforeEnd = { durableBytes, versions };
+    if (how === "fails") throw new Error("wrong digest");
+    if (how === "has more bytes") yield BYTES.subarray(0, 1);
+  }
+  const onProgress = (bytes: number) => {
+    durableBytes = bytes;
+  };
+  const put = c.run(client.put("/a", content(), { sizeHintBytes: 200_000, isSizeExact: true, onProgress }));
+  if (message === undefined) expect((await put).checksum).toBe(checksumOf(BYTES.subarray(0, 200_000)));
+  else await expect(put).rejects.toThrow(message);
+  expect(beforeEnd).toEqual({ durableBytes: 200_000, versions: 0 });
+  expect(versions).toBe(message === undefined ? 1 : 0);
+});

@@ -51,9 +51,12 @@ export class ChunkFiller {
     this.#parts = parts;
   }
 
-  /** The next chunk; undefined at the end. @throws what the content throws; the upload's failure, even if the content stalls */
-  async next(): Promise<FilledChunk | undefined> {
-    await Promise.race([this.#fill(), this.#parts.failed]);
+  /**
+   * The next chunk; undefined at the end. It is returned as soon as it has `bytesMax` bytes.
+   * @throws what the content throws; the upload's failure, even if the content stalls
+   */
+  async next(bytesMax = this.#parts.chunkSizeBytes): Promise<FilledChunk | undefined> {
+    await Promise.race([this.#fill(bytesMax), this.#parts.failed]);
     const [buffer, sizeBytes] = [this.#buffer, this.#filledBytes];
     this.#buffer = undefined;
     this.#filledBytes = 0;
@@ -74,10 +77,10 @@ export class ChunkFiller {
     this.#spill = undefined;
   }
 
-  async #fill(): Promise<void> {
-    const { reader, chunkSizeBytes } = this.#parts;
-    while (this.#filledBytes < chunkSizeBytes) {
-      const piece = await reader.next(chunkSizeBytes - this.#filledBytes);
+  async #fill(bytesMax: number): Promise<void> {
+    const { reader } = this.#parts;
+    while (this.#filledBytes < bytesMax) {
+      const piece = await reader.next(bytesMax - this.#filledBytes);
       while (this.#step !== undefined) await this.#step;
       if (this.#isClosed) return;
       if (piece === undefined) break;

@@ -47,6 +47,8 @@ export interface UploadRequest {
   /** If false, content in chunks gets "" as its checksum. Each chunk has its own in any case. */
   readonly needsChecksum?: boolean;
   readonly sizeHintBytes: number;
+  /** The content is no longer than a positive `sizeHintBytes`, so its last chunk is sent before the stream has ended. */
+  readonly isSizeExact?: boolean;
   /** The size of the file that the chunks must be large enough for, if the content is only a part of it. */
   readonly fileHintBytes?: number;
   /** Ends the upload with INTERRUPTED, or with the signal's reason if that is a QdfsError. */
@@ -199,6 +201,9 @@ class Uploading {
     if (signal?.aborted) onAbort();
     try {
       const { sizeBytes, checksum: whole } = await this.#sendAll(filler);
+      // A stream may still fail after its last byte, for example if its digest is wrong.
+      if ((await Promise.race([reader.next(1), this.#failed])) !== undefined)
+        throw new QdfsError("BAD_USAGE", `${this.#request.path} has more than the announced ${sizeBytes} bytes`);
       await Promise.all(this.#durable);
       const checksum = whole ?? this.#chunks[0]?.checksum;
       assert(checksum !== undefined, "an upload has at least one chunk");
@@ -226,11 +231,12 @@ class Uploading {
   /** The checksum is undefined if it is that of the only chunk. */
   async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string | undefined }> {
     let whole: StreamingChecksum | undefined;
-    const { needsChecksum = true } = this.#request;
+    const { needsChecksum = true, isSizeExact, sizeHintBytes } = this.#request;
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
       await this.#acquireBuffer();
-      const filled = await filler.next();
+      const restBytes = isSizeExact && sizeHintBytes > sizeBytes ? sizeHintBytes - sizeBytes : Infinity;
+      const filled = await filler.next(Math.min(restBytes, this.#chunkSizeBytes));
       if (filled === undefined) break;
       const { buffer, bytes } = filled;
       this.#taken.add(buffer);

@@ -32,6 +32,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
       path,
       content,
       sizeHintBytes: options.sizeHintBytes ?? 0,
+      isSizeExact: options.isSizeExact,
       signal: limit.signal,
       onProgress: options.onProgress,
       beforeChunks: async () => {

@@ -53,8 +53,9 @@ export async function putObject(call: Call): Promise<S3Response> {
   const written = () => stored(payload.summary());
   try {
     const body = await write.withinQuota(payload.body, payload.sizeBytes);
+    const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true };
     const done = await conditionally(call, path, (condition) =>
-      client.put(path, body, { ...attributes, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
+      client.put(path, body, { ...attributes, ...condition, ...size, by, headers: written }),
     );
     call.sources?.add(done.random, sourceOf(call));
     await write.confirm(done);
