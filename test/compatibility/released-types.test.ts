@@ -1,13 +1,13 @@
-/** New methods of the library go onto a new interface, and new fields of `FileClient`'s results are optional. */
+/** New methods of the library go onto a new interface, and new fields in the results of released interfaces are optional. */
 import { expect, test } from "bun:test";
 import { LONG } from "../support/long.ts";
-import { compileAgainst, releasedTypes } from "./released-types.ts";
+import { compileAgainst, releasedInterfaces } from "./released-types.ts";
 
-test.each(releasedTypes())("a program that implements or calls the FileClient of %s compiles", (released) => {
+test.each(releasedInterfaces())("a program that implements or calls $name of $file compiles", (released) => {
   expect(() => compileAgainst(released)).not.toThrow();
 });
 
-test.if(LONG)("a new required method of FileClient would be noticed", () => {
-  const addition = "export interface FileClient { newMethod(): void }";
-  expect(() => compileAgainst(releasedTypes()[0], addition)).toThrow("newMethod");
+test.each(LONG ? releasedInterfaces() : [])("a required method that $file lacks would be noticed", (released) => {
+  const addition = `export interface ${released.name} { newMethod(): void }`;
+  expect(() => compileAgainst(released, addition)).toThrow("newMethod");
 });

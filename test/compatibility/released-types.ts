@@ -1,47 +1,55 @@
-/** The TypeScript declarations of each release's `FileClient`, and the check that programs written against them still compile. */
-import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
+/** The TypeScript declarations of each release's interfaces, and the check that programs written against them still compile. */
+import { copyFileSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { scratch } from "../e2e/harness.ts";
 
 const TSC = [join(ROOT, "node_modules/.bin/tsc"), "--ignoreConfig", "--target", "esnext"];
+const DECLARATIONS_ONLY = ["--noCheck", "--removeComments", "--declaration", "--emitDeclarationOnly"];
 const RELEASED = join(import.meta.dir, "released");
-const TYPES = "src/client/types.ts";
+/** The interfaces that a program may implement, and their modules in src/client. */
+const INTERFACES = [
+  { name: "FileClient", module: "types" },
+  { name: "UserManagement", module: "user-types" },
+];
+
+interface ReleasedInterface {
+  readonly name: string;
+  readonly module: string;
+  /** The recorded declarations in released/. */
+  readonly file: string;
+}
+
+const sourceOf = (root: string, module: string): string => join(root, "src/client", `${module}.ts`);
 
 /** The program both implements the interface and calls it. */
-const PROGRAM = `
-  import type { FileClient as Released } from "./released.js";
-  import type { FileClient as Today } from "./today.js";
+const programFor = (name: string): string => `
+  import type { ${name} as Released } from "./released.js";
+  import type { ${name} as Today } from "./today.js";
   export const implement = (own: Released): Today => own;
   export const call = (client: Today): Released => client;`;
 
 /** `root`: the sources of the release. */
 export function recordTypes(root: string, commit: string): void {
   using dir = scratch();
-  run([
-    ...TSC,
-    "--noCheck",
-    "--removeComments",
-    "--declaration",
-    "--emitDeclarationOnly",
-    "--outDir",
-    dir.path,
-    join(root, TYPES),
-  ]);
-  copyFileSync(join(dir.path, "types.d.ts"), join(RELEASED, `types-${commit}.txt`));
+  for (const { module } of INTERFACES.filter(({ module }) => existsSync(sourceOf(root, module)))) {
+    run([...TSC, ...DECLARATIONS_ONLY, "--outDir", dir.path, sourceOf(root, module)]);
+    copyFileSync(join(dir.path, `${module}.d.ts`), join(RELEASED, `${module}-${commit}.txt`));
+  }
 }
 
-export function releasedTypes(): string[] {
-  return readdirSync(RELEASED).filter((name) => name.startsWith("types-"));
+export function releasedInterfaces(): ReleasedInterface[] {
+  const files = readdirSync(RELEASED);
+  return INTERFACES.flatMap((one) => files.filter((file) => file.startsWith(`${one.module}-`)).map((file) => ({ ...one, file })));
 }
 
 /** Throws with the compiler's errors. `addition` is appended to today's types. */
-export function compileAgainst(released: string, addition = ""): void {
+export function compileAgainst({ name, module, file }: ReleasedInterface, addition = ""): void {
   using dir = scratch();
-  copyFileSync(join(RELEASED, released), join(dir.path, "released.d.ts"));
-  copyFileSync(join(ROOT, TYPES), join(dir.path, "today.ts"));
+  copyFileSync(join(RELEASED, file), join(dir.path, "released.d.ts"));
+  copyFileSync(sourceOf(ROOT, module), join(dir.path, "today.ts"));
   writeFileSync(join(dir.path, "today.ts"), addition, { flag: "a" });
-  writeFileSync(join(dir.path, "program.ts"), PROGRAM);
+  writeFileSync(join(dir.path, "program.ts"), programFor(name));
   run([...TSC, "--strict", "--noEmit", "--module", "preserve", "program.ts"], dir.path);
 }
