@@ -49,7 +49,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
     await page.locator("#username").fill(name);
     await page.locator("#password").fill(PASSWORD);
     await page.locator("#kc-login").click();
-    await page.locator("nav, .sign-in").waitFor();
+    await page.locator("nav, .sign-in").first().waitFor();
     return page;
   }
 
