@@ -116,7 +116,9 @@ export const qdfsWithLibrary: Store = {
 
 export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
   const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one extra directory for a replacement node
-  const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs };
+  // Without --expect, later nodes start a rebalancing, whose old copies would count as used space.
+  const superFlags = ["--expect", String(nodes)];
+  const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs, superFlags };
   return cleanup.use(await LocalCluster.start(nodes === 1 ? { ...options, quorum: "n=1,w=1,r=1" } : options));
 }
 
