@@ -26,7 +26,8 @@ function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
 function runFinding(backup: BackupStatus): DoctorFinding | undefined {
   const { target, schedule, problem, successAtMs, ageMs, ageMsMax } = backup;
   const command = shellCommand`qdfs backup --to ${target} --backup-key FILE`;
-  const fix = [successAtMs === null ? `${command}   # add --init if the target is new` : command];
+  const firstRun = `${command}   # add --init if the target is new, or --adopt if this store replaces the one saved there`;
+  const fix = [successAtMs === null ? firstRun : command];
   if (problem !== null) {
     const what = `the latest backup to ${target} has failed, and ${formatSuccess(backup)}`;
     return finding("backup-failed", schedule === null && successAtMs === null ? "note" : "warning", what, {

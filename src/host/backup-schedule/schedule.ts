@@ -59,8 +59,9 @@ export class BackupSchedule {
 
   /** Runs until the signal fires. It never throws, because a problem with backups must not stop the server. */
   async run(): Promise<void> {
-    const { signal, say } = this.#options;
+    const { target, at, signal, say } = this.#options;
     const { clock, timers } = this.#runtime;
+    say(`scheduled daily at ${at}, to ${recordedName(target)}`);
     let isFailing = false;
     while (!signal.aborted) {
       try {

@@ -21,6 +21,7 @@ async function scheduled() {
   const client = await cluster.client();
   const at = new Date(runtime.clock.wallMs() + 12 * HOUR).toTimeString().slice(0, 5);
   const runs: string[] = [];
+  const said: string[] = [];
   const start = (name: string, problem?: string) => {
     const stopping = new AbortController();
     const { signal } = stopping;
@@ -29,7 +30,7 @@ async function scheduled() {
       await pause(runtime.timers, 20_000, signal);
       return signal.aborted ? "interrupted" : problem;
     };
-    const running = new BackupSchedule(client, runtime, { target, at, signal, backUp, say: () => {} }).run();
+    const running = new BackupSchedule(client, runtime, { target, at, signal, backUp, say: (text) => said.push(text) }).run();
     return () => {
       stopping.abort();
       return cluster.until(running);
@@ -39,8 +40,15 @@ async function scheduled() {
     for (let ms = 0; ms < forMs; ms += 5_000) await cluster.until(sleep(runtime.timers, 5_000));
   };
   const status = async () => await cluster.until(readBackups(client, runtime.clock.wallMs()));
-  return { cluster, client, runs, start, wait, status };
+  return { cluster, client, at, runs, said, start, wait, status };
 }
+
+test("a server confirms its schedule once, when it starts", async () => {
+  const { at, said, start, wait } = await scheduled();
+  start("a");
+  await wait(2 * MINUTE);
+  expect(said.filter((text) => text.startsWith("scheduled"))).toEqual([`scheduled daily at ${at}, to ${target}`]);
+});
 
 test("three machines with the same schedule make one backup", async () => {
   const { runs, start, wait, status } = await scheduled();
