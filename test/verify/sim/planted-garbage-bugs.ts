@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_008,
+    seed: 50_057,
   },
   {
     name: "erased-without-a-floor",

@@ -93,7 +93,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 7,
+    seed: 12,
   },
   {
     name: "chosen-mark-before-w",
@@ -154,7 +154,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 3,
+    seed: 11,
   },
   {
     name: "chunks-not-confirmed",
@@ -172,7 +172,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 3,
+    seed: 4,
   },
   {
     name: "bytes-not-verified",
@@ -321,7 +321,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_047,
+    seed: 50_018,
   },
   {
     name: "settled-without-its-bytes",
@@ -387,6 +387,6 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 20,
+    seed: 28,
   },
 ];

@@ -121,7 +121,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 21,
+    seed: 27,
   },
   {
     name: "values-not-compared",
