@@ -18,7 +18,7 @@ import type { Peers } from "../membership/peers.ts";
 import { Attempt } from "./attempt.ts";
 import type { WaitingChange } from "./combined-changes.ts";
 import type { FileQueues } from "./file-queue.ts";
-import type { Rounds } from "./rounds.ts";
+import type { Promises, Rounds, Try } from "./rounds.ts";
 
 export class Settler {
   readonly #runtime: Runtime;
@@ -50,8 +50,7 @@ export class Settler {
         const prepared = await this.#rounds.prepare(attempt, at);
         if (prepared === "retry") return "retry";
         if (prepared.knownChosen) return { ballot: prepared.accepted, head: prepared.head };
-        const outcome = await this.#rounds.settle(attempt, at, prepared);
-        return outcome === "chosen" ? { ballot: at.ballot, head: prepared.head } : "retry";
+        return await this.#proposeAgain(attempt, at, prepared);
       });
     });
     if (begun) return settled;
@@ -72,11 +71,19 @@ export class Settler {
       this.#rounds.untilDone(attempt, async (at) => {
         const prepared = await this.#rounds.prepare(attempt, at);
         if (prepared === "retry") return "retry";
-        const head = headCodec.encode(this.#rounds.headFound(path, prepared.accepted, prepared));
-        const outcome = await this.#rounds.settle(attempt, at, prepared);
-        return outcome === "chosen" ? { ballot: at.ballot, head } : "retry";
+        return await this.#proposeAgain(attempt, at, prepared);
       }),
     );
+  }
+
+  /**
+   * Returns the head as it was proposed. Its encoding may differ from the one that phase 1 showed, and a replica that learns the
+   * result must store the same bytes as those that accepted it (I3).
+   */
+  async #proposeAgain(attempt: Attempt, at: Try, prepared: Promises): Promise<Settled | "retry"> {
+    const head = headCodec.encode(this.#rounds.headFound(attempt.path, prepared.accepted, prepared));
+    const outcome = await this.#rounds.settle(attempt, at, prepared);
+    return outcome === "chosen" ? { ballot: at.ballot, head } : "retry";
   }
 
   /**

@@ -21,6 +21,9 @@ test.if(LONG)("when a copy of the SuperNode wins half of the DataNodes and ends,
   expectClean({ seed: 63_000_641, recipe: "copies" }),
 );
 
+test("a replica that learns a settled head stores the bytes that the others have accepted", () =>
+  expectClean({ seed: 106_001_467, recipe: "all" }));
+
 test.if(LONG)(`${SEEDS_PER_DAY} seeds that are new every day hold`, async () => {
   const [first, seeds] = [Math.floor(Date.now() / DAY_MS) * SEEDS_PER_DAY, SEEDS_PER_DAY / SWEEPS];
   const sweeps = Array.from({ length: SWEEPS }, (_, at) => expectClean({ seed: first + at * seeds, seeds, recipe: "all" }));
