@@ -210,7 +210,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
   test("a session and its link outlast the provider, and end when they are revoked", async () => {
     await keycloak.stop();
     await anna.reload();
-    await anna.locator("nav").waitFor();
+    await anna.locator("nav").first().waitFor();
     expect((await request(link)).ok).toBe(true);
     const output = await guide.type("revoke");
     expect((await request(link)).ok).toBe(false);
