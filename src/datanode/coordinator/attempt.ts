@@ -50,7 +50,10 @@ export class Attempt {
     this.#mayHaveChanged = this.#mayHaveChangedBefore;
   }
 
-  /** Call this when enough replicas answer, even if only with a higher ballot. The time limit for unavailability starts again. */
+  /**
+   * Call this when replicas answer phase 2, even if only with a higher ballot. The time limit for unavailability starts again.
+   * An answer to phase 1 is not enough: two coordinators that both lack a chunk would keep restarting each other's time limit.
+   */
   available(): void {
     this.#unavailableSinceMs = undefined;
   }

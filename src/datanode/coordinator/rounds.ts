@@ -125,7 +125,6 @@ export class Rounds {
     const round = { path: attempt.path, configuration, ballot, replicas: replicasOf(configuration) };
     const prepared = await prepare(round, this.#peers.within(attempt.trace), this.#runtime.timers);
     if (prepared.kind === "promised" && !(prepared.inDoubt && (await this.#wasErased(round, prepared)))) return prepared;
-    attempt.available();
     if (prepared.kind === "refused") this.#counter.observe(prepared.floor.counter);
     await attempt.backOff();
     return "retry";
