@@ -1,5 +1,5 @@
 /** Buckets with versioning: every version is kept until somebody discards it. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
@@ -7,6 +7,7 @@ import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";
+import { ContentSource } from "../../src/datanode/coordinator/content-source.ts";
 import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -204,6 +205,27 @@ test("a locked version stays, even if somebody replaces the settings of its buck
   for (let more = 0; more < 30; more += 1) await until(client.put("/b/f", contentOf(2)));
   const { bytes } = await until(client.read("/b/f", { version: locked.version }));
   expect(Buffer.from(bytes).equals(contentOf(1))).toBe(true);
+});
+
+test("an archived version is not restored if it is discarded after the coordinator has read it", async () => {
+  const { client, until, cluster } = await versioned();
+  await write(client, until, "/b/f", 25);
+  const [third] = await until(client.versions("/b/f", { below: 4, limit: 1 }));
+  const other = await cluster.client("other");
+  const { inlineBytes } = ContentSource.prototype;
+  let discarded: Promise<unknown> | undefined;
+  using _ = spyOn(ContentSource.prototype, "inlineBytes").mockImplementation(async function (this: ContentSource, ...args) {
+    const bytes = await inlineBytes.apply(this, args);
+    if (args[0] !== archivedName("/b/f", 3) || discarded !== undefined) return bytes;
+    discarded = other.removeVersion("/b/f", { version: 3, random: third?.operation.random ?? "" });
+    await discarded;
+    return bytes;
+  });
+  const outcome = await until(client.restore("/b/f", 3).catch((error) => error));
+  expect(await discarded).toMatchObject({ version: 3 });
+  expect(outcome).toMatchObject({ code: "NOT_FOUND", message: "/b/f has no version 3 to restore" });
+  // The discard of another version does not prevent a restore.
+  expect(await until(client.restore("/b/f", 2))).toMatchObject({ version: 26, restored: 2 });
 });
 
 test("a copy of a locked version is not locked, and a restored one neither", async () => {

@@ -24,7 +24,10 @@ async function restoreKept(
     return await change(ports, path, { restore: version }, options);
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND" || !(await isInArchive(ports, path, version))) throw error;
-    const { version: made, random, elapsedMs, node } = await copy(ports, archivedName(path, version), path, options);
+    const copied = await copy(ports, archivedName(path, version), path, options).catch((failure: unknown) => {
+      throw codeOf(failure) === "NOT_FOUND" ? error : failure; // the first error names the file instead of the register
+    });
+    const { version: made, random, elapsedMs, node } = copied;
     return { path, version: made, random, elapsedMs, node };
   }
 }

@@ -27,7 +27,7 @@ import { codeOf, QdfsError } from "./errors.ts";
 import type { Path } from "./ids.ts";
 
 const UPLOAD = /^(?:upload [0-9a-f]{16} (\/.+)|multipart (\/.+) [0-9a-f]{16}|part (\/.+) [0-9a-f]{16} \d{5})$/s;
-const ARCHIVED = /^version (\/.+) \d{10}$/s;
+const ARCHIVED = /^version (\/.+) (\d{10})$/s;
 const BUCKET = /^(?:bucket|policy|mirror|left-out) \/[^/]+$/s;
 const WEBHOOK = /^webhook \w{1,32}$/;
 export const ACCESS_KEYS: Path = "access keys";
@@ -75,6 +75,12 @@ export function archivedName(path: Path, version: number): Path {
 
 export function isArchivedName(name: Path): boolean {
   return ARCHIVED.test(name);
+}
+
+/** The version of the file `path` that the register `name` holds. Undefined if the register is not in that file's archive. */
+export function archivedVersionIn(name: Path, path: Path): number | undefined {
+  const [, file, version] = ARCHIVED.exec(name) ?? [];
+  return file === path ? Number(version) : undefined;
 }
 
 /** The register of a bucket's settings. `directory`: the bucket's directory. */

@@ -5,6 +5,7 @@
 
 import { textBytes } from "../base/bytes.ts";
 import { assert, type ErrorCode } from "../base/errors.ts";
+import { archivedVersionIn } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/retention/locks.ts";
 import { isCovered, type Keep } from "../cluster/retention/mirror-keep.ts";
 import { keptFromMs, type Periods } from "../cluster/retention/versioning.ts";
@@ -89,7 +90,7 @@ const NO_CHECK = (): undefined => undefined;
 /** The decoder lets a request have only one of these kinds. The coordinator has already turned a copy into a put. */
 export function mutationOf(context: Context): Mutation {
   const { put, remove, restore, amend, discard, attributes, claim, lease } = context.mutate;
-  if (put) return { check: NO_CHECK, apply: () => applyPut(context, put) };
+  if (put) return { check: () => checkPut(context), apply: () => applyPut(context, put) };
   if (remove) return { check: () => checkRemove(context, remove), apply: () => applyRemove(context, remove) };
   if (restore) return { check: () => checkRestore(context, restore), apply: () => applyRestore(context, restore) };
   if (amend) return { check: () => checkAmend(context, amend), apply: () => applyAmend(context, amend) };
@@ -106,6 +107,12 @@ export function storedContent(version: Version): ContentOrigin {
 }
 
 // ---------------------------------------------------------------------------------- mutations that add a version
+
+/** A copy from the file's own archive restores a version. That version may have been discarded since it was read (P37). */
+function checkPut({ base, mutate: { copy, path } }: Context): ErrorCode | undefined {
+  const restored = copy ? archivedVersionIn(copy.from, path) : undefined;
+  return restored === undefined || isArchived(base, restored) || keptVersion(base, restored) ? undefined : "NOT_FOUND";
+}
 
 function applyPut(context: Context, put: Put): Applied {
   const next = { ...put.version, ...nextIdentity(context), tombstone: false, extents: plainExtents(put.version.extents) };
