@@ -9,7 +9,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "lease-conflict-overlooked",
     "a coordinator grants a lease that conflicts with another (P50)",
-    50_009,
+    50_010,
     "core/register/leases.ts",
     "if (rivals.some((rival) => holdingsConflict(rival, lease)))",
     "if (false)",

@@ -53,7 +53,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "a replica that does not answer is taken to need no shard (P42)",
     edits: [collector("this.waitsFor.add(node); return shards;", "return [];")],
     recipe: "three-shards",
-    seed: 4,
+    seed: 7,
   },
   {
     name: "shards-deleted-with-the-code",

@@ -20,7 +20,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "versions",
-    seed: 50_003,
+    seed: 50_088,
   },
   {
     name: "number-given-twice",

@@ -61,7 +61,7 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
     wrong: "a member that goes on alone starts as if nobody else could issue maps (P32)",
     edits: [{ file: BEGIN, find: "parts.alone && !strikesOff;", replace: "parts.alone;" }],
     recipe,
-    seed: 9,
+    seed: 11,
   },
 ];
 
