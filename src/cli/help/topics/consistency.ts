@@ -9,7 +9,8 @@ export function consistency(): string {
 const CONSISTENCY = `
 Guarantees
 * Every operation on one file (put, get, delete, conditional put, restore) is linearizable (strong consistency): it takes effect
-  atomically between the request and the response, and all clients see the same order.
+  atomically between the request and the response, and all clients see the same order. Only the permanent deletion of an
+  old version in a bucket with versioning takes two steps: a restore can still succeed until the deletion has finished.
 * When a put returns, the file is on stable storage (fsync) at W DataNodes.
 * If fewer than R or W replicas of a file can be reached, an operation on it fails and says why.
 * If the outcome of an operation cannot be known, the error says so.
