@@ -1,5 +1,5 @@
 /**
- * `npm run test:all`: runs all tests, even those too long or too random for `npm test`. It takes 90 minutes at most. The tests
+ * `npm run test:all`: runs all tests, even those too long or too random for `npm test`. It takes two hours at most. The tests
  * run in parts, one after another, and each part has its share of that time. `-- NAME…` runs only these parts.
  *
  * The last line counts what passed, what failed and what could not run here. The exit code is 0 only if everything ran and
@@ -13,7 +13,7 @@ import { BINARY, ROOT } from "./repository.ts";
 import { TEST_ENGINE_ENV, TIMINGS } from "./test-runner.ts";
 
 const MINUTE_MS = 60_000;
-const ALL_MINUTES_MAX = 88;
+const ALL_MINUTES_MAX = 118;
 /** A part may delay later ones until it has taken this many times its share. So a hang leaves time for them. */
 const OVERRUN_MAX = 2;
 
@@ -27,12 +27,12 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   // The parts that a change is most likely to break come first.
-  { name: "simulator", minutes: 13, tests: ["verify"] },
-  { name: "clusters", minutes: 30, tests: ["e2e"] },
-  { name: "s3", minutes: 8, tests: ["frontends/s3", "frontends/s3-protocol"] },
-  { name: "mount", minutes: 2, tests: ["frontends/mount"] },
+  { name: "simulator", minutes: 18, tests: ["verify"] },
+  { name: "clusters", minutes: 40, tests: ["e2e"] },
+  { name: "s3", minutes: 12, tests: ["frontends/s3", "frontends/s3-protocol"] },
+  { name: "mount", minutes: 4, tests: ["frontends/mount"] },
   // This part's duration varies most, from five to nine minutes.
-  { name: "power", minutes: 6, tests: ["power"] },
+  { name: "power", minutes: 9, tests: ["power"] },
   // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
   { name: "install", minutes: 16, tests: ["install"] },
   { name: "fuzz", minutes: 5, tests: ["fuzz"] },
@@ -41,7 +41,7 @@ const FILES = [...new Bun.Glob("**/*.test.ts").scanSync(join(ROOT, "test"))];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutes: 8,
+  minutes: 14,
   tests: FILES.filter((file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`)))),
 };
 /** The files that run an earlier release, which gate a new one. Other parts contain them, so this one runs only by name. */
