@@ -33,7 +33,7 @@ if [ "${1:-}" = go ]; then
   cd "$home/qdfs"
   cp "$here/go.mod" "$here/load.go" .
   go install google.golang.org/protobuf/cmd/protoc-gen-go google.golang.org/grpc/cmd/protoc-gen-go-grpc
-  grpc-python -m grpc_tools.protoc -I "$here/../../../proto/qdfs/v1" --go_out=.. --go-grpc_out=.. files.proto
+  grpc-python -m grpc_tools.protoc -I "$here/../../../../proto/qdfs/v1" --go_out=.. --go-grpc_out=.. files.proto
   go build -o "$bin/files-load" .
 fi
 echo "$bin" >&3
