@@ -27,6 +27,7 @@ export async function survey({ binary, root }: Version): Promise<Surface> {
   await surveyServers(surface, cluster, calls);
   if (surface.commands.has("s3")) await surveyGateway(surface, cluster, tour);
   if (surface.commands.has("user")) await tour.users();
+  if (surface.flags.has("backup --to VALUE")) await tour.backups();
   await tour.tools();
   await tour.shrinking();
   if (surface.commands.has("token")) {

@@ -77,6 +77,14 @@ export class Tour {
       user export ~/users; user disable anna; user rm anna; user import ~/users --dry-run`);
   }
 
+  async backups(): Promise<void> {
+    const saved = "~/saved --backup-key ~/saved.key";
+    await this.#all(`
+      backup --init --to ${saved}; backup --to ${saved}; backup --list ${saved}; backup --verify ${saved}
+      backup --expire ${saved} --keep 90d; backup --list ~/missing
+      restore-backup --from ${saved} /tree --into /recovered; restore-backup --activate; confirm-restore`);
+  }
+
   /** `env` has the key for the S3 service at `endpoint`, which has the bucket `tree`. */
   async mirror(endpoint: string, env: RunOptions["env"]): Promise<void> {
     const { binary } = this.#cluster;
@@ -101,6 +109,7 @@ export class Tour {
     await this.run(`health ${this.#cluster.node(0).ready.http}/readyz`, { shown: "health ADDRESS/readyz" });
     const root = { MINIO_ROOT_USER: "root-user", MINIO_ROOT_PASSWORD: "root-password" };
     await this.#first("server ~/served --address 127.0.0.1:0 --console-address 127.0.0.1:0", undefined, root);
+    await this.#all("compact ~/served --dry-run");
     if (canMount) {
       await using point = new MountPoint();
       await this.#first(`mount /tree ${point.path} --read-only`, undefined, {}, "mount /tree DIR --read-only");

@@ -5,7 +5,7 @@ import { MinioWriter } from "../../host/minio/writer.ts";
 import { builtBinary, PATIENCE_MS, until } from "../harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../old-release.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 
@@ -29,6 +29,7 @@ async function storeLevel(machine: TestMachine): Promise<number> {
 test.if(WITH_MACHINES).each([
   { commit: FOURTH_RELEASE.commit, mirrorLevel: 2 },
   { commit: FIFTH_RELEASE.commit, mirrorLevel: 3 },
+  { commit: SIXTH_RELEASE.commit, mirrorLevel: 3 },
 ])(
   "a moved volume, users, a list of machines and a mirror of $commit are upgraded, and can go back",
   async ({ commit, mirrorLevel }) => {

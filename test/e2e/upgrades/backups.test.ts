@@ -1,0 +1,46 @@
+/** Backup format 1 is released: this version and 0.5.0 verify, continue, expire and restore what the other has written. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { join } from "node:path";
+import { runCommand } from "../../../src/tools/run-command.ts";
+import { LONG } from "../../support/long.ts";
+import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../harness.ts";
+import { releaseOf, SIXTH_RELEASE } from "../old-release.ts";
+
+setDefaultTimeout(2 * PATIENCE_MS);
+
+const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
+const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");
+
+test.if(LONG).each(["0.5.0", "this version"])("a backup that %s began is continued and restored by the other", async (first) => {
+  const binaries = [releaseOf(SIXTH_RELEASE.commit), builtBinary()];
+  const [writer, reader] = first === "0.5.0" ? binaries : binaries.toReversed();
+  using dir = scratch();
+  const backup = [join(dir.path, "backup"), "--backup-key", join(dir.path, "key")];
+  await using store = await startCluster({ ...ONE, binary: writer });
+  await store.ok(["bucket", "create", "photos"]);
+  await store.ok(["bucket", "set", "photos", "--versions", "on", "--quota", "1GiB"]);
+  await store.ok(["user", "add", "anna", "--policy", "readonly"]);
+  await putText(store, "/photos/large", LARGE);
+  await putText(store, "/photos/note", "first");
+  await store.ok(["backup", "--init", "--to", ...backup]);
+  await store.ok(["cp", "/photos/large", "/photos/copy"]);
+  await putText(store, "/photos/note", "second");
+  await store.ok(["backup", "--to", ...backup]);
+
+  await putText(store, "/photos/later", "later");
+  for (const action of ["--verify", "--to", "--expire"]) {
+    const { exit, stderr } = await runCommand(reader, ["backup", action, ...backup], { env: store.env });
+    expect(exit, stderr).toBe(0);
+  }
+  await store.ok(["backup", "--verify", ...backup]);
+
+  await using restored = await startCluster({ ...ONE, binary: reader });
+  await restored.ok(["restore-backup", "--from", ...backup]);
+  await restored.ok(["restore-backup", "--from", ...backup, "/photos", "--generation", "1", "--into", "/earlier"]);
+  const text = async (path) => (await restored.run(["cat", path])).stdout.toString();
+  for (const path of ["/photos/large", "/photos/copy", "/earlier/large"]) expect((await text(path)) === LARGE, path).toBe(true);
+  const small = ["/photos/note@1", "/photos/note", "/photos/later", "/earlier/note"];
+  expect(await Promise.all(small.map(text))).toEqual(["first", "second", "later", "first"]);
+  expect(JSON.stringify(await restored.rows(["user", "ls"]))).toContain("anna");
+  expect(JSON.stringify(await restored.rows(["bucket", "ls"]))).toContain(String(2 ** 30));
+});
