@@ -8,10 +8,15 @@ import type { FileVersion } from "../../client/types.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { OWNER, PUBLIC_ACL } from "./attributes.ts";
 import type { XmlNode } from "./parse-xml.ts";
+import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 import { xml } from "./xml.ts";
 
 export const PUBLIC_READ = "public-read";
+export const GRANT_READ = "x-amz-grant-read";
+export const GRANT_HEADERS: readonly string[] = ["full-control", "read", "read-acp", "write", "write-acp"].map(
+  (permission) => `x-amz-grant-${permission}`,
+);
 /** The canned ACLs that give access only to the owner. An object always has the same owner as its bucket. */
 const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"];
 const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
@@ -40,6 +45,25 @@ export function cannedAclIn(document: XmlNode): string {
   if (!isKnown || (document.first("Owner")?.textOf("ID") ?? OWNER.ID) !== OWNER.ID)
     throw refused("other owners and grants", ONLY_THESE);
   return grants.includes(everybody) ? PUBLIC_READ : "private";
+}
+
+/**
+ * If the request has its ACL in `x-amz-grant-*` headers, adds the `x-amz-acl` that means the same. The rights and conditions for a
+ * public ACL then apply to both forms.
+ * @throws S3Error InvalidRequest; NotImplemented: no canned ACL matches
+ */
+export function withAclOfGrants(request: S3Request): S3Request {
+  const { headers } = request;
+  if (!GRANT_HEADERS.some((name) => headers.has(name))) return request;
+  if (headers.get("x-amz-acl")) throw new S3Error("InvalidRequest", "A request has x-amz-acl or x-amz-grant headers, not both.");
+  let acl = "private";
+  for (const name of GRANT_HEADERS) {
+    for (const named of headers.get(name)?.replace(/["\s]/g, "").split(",") ?? []) {
+      if (name === GRANT_READ && named === `uri=${ALL_USERS}`) acl = PUBLIC_READ;
+      else if (named !== `id=${OWNER.ID}`) throw refused(`this grantee in ${name}`, ONLY_THESE);
+    }
+  }
+  return { ...request, headers: new Map(headers).set("x-amz-acl", acl) };
 }
 
 /**

@@ -1,9 +1,12 @@
 /**
- * Rejects a request with headers or parameters that its operation does not support (operations.ts). If the gateway ignored them,
- * it would do something other than what the client wants and report success: an append would replace the object.
+ * Decides what happens to the headers and parameters that an operation does not support (operations.ts). Real clients send more
+ * than Amazon's API model defines, so such input is ignored where that is safe. It is refused if the gateway would otherwise do
+ * something that the client does not want, and report success: an append would replace the object.
  */
 
 import { OWNER } from "./attributes.ts";
+import { GRANT_HEADERS } from "./canned-acl.ts";
+import { isChecksumOfNothing } from "./checksums.ts";
 import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 
@@ -40,12 +43,14 @@ export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
   "no object is being restored from an archive, so none has that attribute": ["x-amz-optional-object-attributes"],
   "no object has annotations": ["x-amz-object-annotation-directive"],
   "it concerns transitions, which are refused": ["x-amz-transition-default-minimum-object-size"],
+  "it concerns only KMS keys, which are refused": ["x-amz-server-side-encryption-bucket-key-enabled"],
   "no test notification is sent anyway": ["x-amz-skip-destination-validation"],
   "object lock can be turned on without a token": ["x-amz-bucket-object-lock-token"],
   "it permits something that the operation does not need": ["x-amz-bypass-governance-retention"],
   "it describes a new object, and clients repeat it in requests that make none, where S3 passes over it, too": [
     "x-amz-meta-*",
     "x-amz-acl",
+    ...GRANT_HEADERS,
     "x-amz-tagging",
     "x-amz-storage-class",
     "x-amz-metadata-directive",
@@ -69,54 +74,112 @@ export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const PASSING = new Set([...COMMON_HEADERS, ...Object.values(HARMLESS_HEADERS).flat()]);
-/** Matches the vendor headers of S3 and MinIO, which can change what a request does. */
-const INSTRUCTION = /^x-(?:amz|minio)-/;
-/**
- * Standard HTTP headers that restrict a request and must not be ignored. A read may ignore the other conditional and range
- * headers, and send the full response.
- */
-const LIMITS_READ = ["if-match", "if-unmodified-since"];
-const LIMITS_WRITE = [...LIMITS_READ, "if-none-match", "content-range", "range"];
+/** The headers that can change what a request does: those of S3 and MinIO, and HTTP's conditions and ranges for writes. */
+const INSTRUCTION = /^(?:x-amz-.*|x-minio-.*|if-match|if-none-match|if-unmodified-since|content-range|range)$/;
+/** The value of these headers is a name or an ETag, so "off" turns nothing off. */
+const NOT_A_SWITCH = /(?:^|-)if-|-source$|range$|-key-id$/;
 /** Query parameters that are always accepted: those of signatures, and `x-` names, which S3 ignores (SDKs send `x-id`). */
 const OWN_PARAMETER = /^(?:x-.*|AWSAccessKeyId|Expires|Signature)$/i;
+const OWNER_HEADERS = ["x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"];
 
 /**
- * Whether an `x-minio-` header can be ignored: either its value turns the option off, or the request is a read. On reads these
- * headers only concern replication between MinIO servers, except `x-minio-extract`, which asks for a file in a ZIP archive.
+ * Clients send these with an empty value when their caller has set none. An empty condition, copy source, `uploadId`, or
+ * `versionId` of a write is probably a caller's mistake, and without it the request would overwrite or delete something else.
  */
-function isIdleOptionOfMinio(name: string, value: string, isRead: boolean): boolean {
-  return name.startsWith("x-minio-") && (/^(?:false|off|)$/i.test(value) || (isRead && name !== "x-minio-extract"));
+const HEADERS_ABSENT_IF_EMPTY = [...OWNER_HEADERS, ...GRANT_HEADERS, "x-amz-checksum-algorithm", "x-amz-sdk-checksum-algorithm"];
+const READ_PARAMETER_ABSENT_IF_EMPTY =
+  /^(?:versionId|partNumber|encoding-type|bucket-region|max-(?:keys|uploads|parts|buckets))$/;
+
+export interface InputRules extends SupportedOptions {
+  /** The operation changes neither an object nor a setting, so it ignores headers that are meant for other operations. */
+  readonly changesNoObject: boolean;
+  /** For such an operation, the headers that Amazon's model defines for it and qdfs does not implement. */
+  readonly unimplemented?: readonly string[];
+}
+
+/** The names of all of S3's query parameters. */
+export interface ParameterNames {
+  /** The parameters that select an operation, in lower case. */
+  readonly selectors: ReadonlySet<string>;
+  /** All other parameters, as `looseSpelling` returns them. */
+  readonly others: ReadonlySet<string>;
+}
+
+/** Makes `versionId`, `version-id` and `version_id` equal. */
+export function looseSpelling(name: string): string {
+  return name.toLowerCase().replace(/[-_]/g, "");
+}
+
+/** An ignored input is removed from the request, so that neither a policy nor a handler can act on it. */
+type Verdict = "keep" | "ignore" | "refuse";
+
+function judgeHeader(name: string, value: string, rules: InputRules): Verdict {
+  if (value === "" && HEADERS_ABSENT_IF_EMPTY.includes(name)) return "ignore";
+  if (rules.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-") || !INSTRUCTION.test(name)) return "keep";
+  if (isTurnedOff(name, value) || isChecksumOfNothing(name, value) || name.startsWith("x-amz-copy-source-if-")) return "ignore";
+  // `x-minio-extract` asks for a file in a ZIP archive, so the client would mistake the answer for that file.
+  if (name === "x-minio-extract" || rules.unimplemented?.includes(name)) return "refuse";
+  return rules.changesNoObject ? "ignore" : "refuse";
+}
+
+function isTurnedOff(name: string, value: string): boolean {
+  if (name.startsWith("x-minio-")) return /^(?:false|off|)$/i.test(value);
+  return /^(?:false|off)$/i.test(value) && !NOT_A_SWITCH.test(name);
+}
+
+/** Reads ignore unknown parameters, which web pages add for cache busting. */
+function judgeReadParameter(name: string, value: string, key: string, rules: InputRules, known: ParameterNames): Verdict {
+  if (value === "" && READ_PARAMETER_ABSENT_IF_EMPTY.test(name)) return "ignore";
+  if (rules.query.has(name) || OWN_PARAMETER.test(name)) return "keep";
+  const lowerCase = name.toLowerCase();
+  if (known.selectors.has(lowerCase) || [...rules.query].some((own) => own.toLowerCase() === lowerCase)) return "refuse";
+  // On a bucket, an unknown parameter without a value probably selects an operation that is newer than the operations table.
+  return key === "" && value === "" && !known.others.has(looseSpelling(name)) ? "refuse" : "keep";
+}
+
+function judgeWriteParameter(name: string, value: string, rules: InputRules, known: ParameterNames): Verdict {
+  if (rules.query.has(name) || OWN_PARAMETER.test(name)) return "keep";
+  if (name.startsWith("response-")) return "ignore";
+  const spelling = looseSpelling(name);
+  const isSelector = [...known.selectors].some((selector) => looseSpelling(selector) === spelling);
+  // A presigned URL can carry a condition or a range as a parameter.
+  const isMeaningful = isSelector || known.others.has(spelling) || INSTRUCTION.test(name.toLowerCase());
+  return value === "" || isMeaningful ? "refuse" : "ignore";
+}
+
+/** Returns the inputs that are kept. The map is copied only if one is ignored. @throws S3Error NotImplemented */
+function applyVerdicts(
+  inputs: ReadonlyMap<string, string>,
+  label: string,
+  judge: (name: string, value: string) => Verdict,
+): ReadonlyMap<string, string> {
+  let kept: Map<string, string> | undefined;
+  for (const [name, value] of inputs) {
+    const verdict = judge(name, value);
+    if (verdict === "keep") continue;
+    if (verdict === "refuse") throw refused(`${label}${name} in this request`);
+    kept ??= new Map(inputs);
+    kept.delete(name);
+  }
+  return kept ?? inputs;
 }
 
 /**
- * Rejects what the operation does not support. `isKnown`: whether a parameter would be meaningful in another letter case or on
- * another route.
+ * Returns the request without the input that is ignored.
  * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
  */
-export function rejectUnsupportedInput(
-  request: S3Request,
-  understood: SupportedOptions,
-  isKnown: (name: string) => boolean,
-): void {
-  const { method, key, query, repeated, headers } = request;
+export function withoutUnsupportedInput(request: S3Request, rules: InputRules, known: ParameterNames): S3Request {
+  const { method, key, repeated } = request;
   const isRead = method === "GET" || method === "HEAD";
-  for (const [name, value] of headers) {
-    if (isIdleOptionOfMinio(name, value, isRead)) continue;
-    if (understood.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-")) continue;
-    if (INSTRUCTION.test(name) || (isRead ? LIMITS_READ : LIMITS_WRITE).includes(name)) throw refused(`${name} in this request`);
-  }
-  for (const [name, value] of query) {
-    if (understood.query.has(name) || OWN_PARAMETER.test(name)) continue;
-    // Reads ignore unknown parameters, which web pages add for cache busting. On a bucket, however, a parameter without a value
-    // probably selects an S3 operation that is newer than the operations table.
-    if (!isRead || isKnown(name) || (key === "" && value === "")) throw refused(`the parameter ${name} in this request`);
-  }
-  const differing = isRead
-    ? undefined
-    : repeated.find(([name, value]) => understood.query.has(name) && query.get(name) !== value);
+  const headers = applyVerdicts(request.headers, "", (name, value) => judgeHeader(name, value, rules));
+  const query = applyVerdicts(request.query, "the parameter ", (name, value) =>
+    isRead ? judgeReadParameter(name, value, key, rules, known) : judgeWriteParameter(name, value, rules, known),
+  );
+  const differing = isRead ? undefined : repeated.find(([name, value]) => rules.query.has(name) && query.get(name) !== value);
   if (differing !== undefined) throw new S3Error("InvalidArgument", `The parameter ${differing[0]} has several values.`);
-  for (const name of ["x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"]) {
+  for (const name of OWNER_HEADERS) {
     if ((headers.get(name) ?? OWNER.ID) !== OWNER.ID)
       throw new S3Error("AccessDenied", `The owner of every bucket is ${OWNER.ID}, but ${name} names another.`);
   }
+  return headers === request.headers && query === request.query ? request : { ...request, headers, query };
 }

@@ -39,10 +39,29 @@ function failingGateway(): (error: Error) => Promise<void> {
   };
 }
 
-test("what a client does wrong, or what qdfs cannot do, is not in the log", async () => {
-  const fail = failingGateway();
-  for (const code of ["NoSuchKey", "NotImplemented"] as const) await fail(new S3Error(code, "no"));
+test("what a client does wrong is not in the log", async () => {
+  await failingGateway()(new S3Error("NoSuchKey", "no"));
   expect(cluster.runtime.lines).toEqual([]);
+});
+
+test("the first 501 of each kind is logged without secrets, and a flood of kinds pauses the log for an hour", async () => {
+  const { runtime } = cluster;
+  const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
+  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  const put = async (header) => {
+    const rawHeaders = ["host", "a", "user-agent", "sdk/1.2", header, "SECRET"];
+    const request = { method: "PUT", target: "/photos/a?token=SECRET", address: "127.0.0.1", rawHeaders };
+    expect((await cluster.until(gateway.answer({ ...request, body: (async function* () {})() }))).status).toBe(501);
+  };
+  const lines = () => runtime.lines.filter((line) => line.includes("a request got 501"));
+  for (let count = 0; count < 3; count += 1) await put("x-amz-server-side-encryption-customer-key");
+  expect(lines()).toEqual([expect.stringMatching(/PutObject.*x-amz-server-side-encryption-customer-key.*sdk\/1\.2/)]);
+  for (let count = 0; count < 150; count += 1) await put(`x-amz-invented-${count}`);
+  expect(lines()).toHaveLength(100);
+  spyOn(runtime.clock, "monotonicMs").mockReturnValue(runtime.clock.monotonicMs() + 3_600_000);
+  await put("x-amz-write-offset-bytes");
+  expect(lines()).toHaveLength(101);
+  expect(lines().join()).not.toContain("SECRET");
 });
 
 test("after many failures, a line says how many were left out, although a bug was logged in between", async () => {

@@ -118,7 +118,7 @@ test("only the buckets and objects that a client means are listed and deleted", 
   const { xml } = await s3.send("GET", "/?prefix=tmp-");
   expect(xml?.first("Buckets")?.children.map((bucket) => bucket.textOf("Name"))).toEqual(["tmp-1", "tmp-2"]);
   await s3.send("PUT", "/keep/a", "text");
-  const some = "<Delete><Object><Key>a</Key><Size>9</Size></Object></Delete>";
+  const some = "<Delete><Object><Key>a</Key><LastModifiedTime>2020-01-01T00:00:00Z</LastModifiedTime></Object></Delete>";
   expect((await s3.send("POST", "/keep?delete", some)).xml?.textOf("Code")).toBe("NotImplemented");
   expect((await s3.send("GET", "/keep/a")).text).toBe("text");
 });

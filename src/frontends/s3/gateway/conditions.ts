@@ -12,6 +12,9 @@ import { invalidValue, noSuchObject, S3Error } from "../../s3-protocol/s3-error.
 import { header } from "../../s3-protocol/target.ts";
 import type { Call } from "./call.ts";
 
+/** The condition of a deletion on the size of the object. */
+export const IF_SIZE = "x-amz-if-match-size";
+
 /** True if `list` contains the ETag, as "etag" or W/"etag", or is "*". */
 function names(list: string, etag: string): boolean {
   if (list.trim() === "*") return true;
@@ -59,6 +62,14 @@ export function checkConditions(
   throw new S3Error("NotModified", "The object has not changed.", {}, { headers });
 }
 
+/** @throws S3Error InvalidArgument, PreconditionFailed */
+export function checkSizeCondition(call: Call, { sizeBytes }: FileVersion): void {
+  const expected = header(call, IF_SIZE);
+  if (expected === undefined) return;
+  if (!/^\d{1,16}$/.test(expected)) throw invalidValue(IF_SIZE, expected);
+  if (Number(expected) !== sizeBytes) throw preconditionFailed(IF_SIZE);
+}
+
 /** Whether If-Range is absent or matches. If not, the object has changed, and a resumed download needs all of it. */
 export function fitsIfRange(call: Call, version: FileVersion): boolean {
   const expected = header(call, "if-range")?.trim();
@@ -84,7 +95,7 @@ export async function conditionally<Result>(
   work: (condition?: Condition) => Promise<Result>,
 ): Promise<Result> {
   const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
-  if (match === undefined && noneMatch === undefined) return await work();
+  if (match === undefined && noneMatch === undefined && header(call, IF_SIZE) === undefined) return await work();
   const isCreation = match === undefined && noneMatch?.trim() === "*";
   const expected = isCreation ? undefined : await matching(call, path);
   try {
@@ -106,6 +117,7 @@ async function matching(call: Call, path: Path): Promise<FileVersion | undefined
   if (current === undefined) return undefined;
   if (match !== undefined && !names(match, etagOf(current))) throw preconditionFailed("If-Match");
   if (noneMatch !== undefined && names(noneMatch, etagOf(current))) throw preconditionFailed("If-None-Match");
+  checkSizeCondition(call, current);
   return current;
 }
 

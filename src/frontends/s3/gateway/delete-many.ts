@@ -10,6 +10,7 @@ import { isTrue } from "../../s3-protocol/values.ts";
 import { type XmlElements, xml } from "../../s3-protocol/xml.ts";
 import { outcomeOf, recordObject } from "../log/request-record.ts";
 import { BYPASS, type Call, type S3Response } from "./call.ts";
+import { IF_SIZE } from "./conditions.ts";
 import { deleteObject } from "./objects.ts";
 
 const KEYS_MAX = 1_000;
@@ -18,7 +19,7 @@ const operation: OperationRequest["operation"] = {
   name: "DeleteObject",
   action: "DeleteObject",
   query: new Set(["versionId"]),
-  headers: new Set(["if-match", BYPASS]),
+  headers: new Set(["if-match", IF_SIZE, BYPASS]),
 };
 const BOUNDS = { count: 32, weight: Number.POSITIVE_INFINITY };
 
@@ -46,9 +47,10 @@ export async function deleteObjects(call: Call): Promise<S3Response> {
 
 /** Each object may have conditions, like a single delete. Returns an element named Deleted or Error. */
 async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
-  const [Key = "", etag, VersionId] = ["Key", "ETag", "VersionId"].map((name) => object.textOf(name));
+  const [Key = "", etag, size, VersionId] = ["Key", "ETag", "Size", "VersionId"].map((name) => object.textOf(name));
   const headers = new Map([...call.request.headers].filter(([name]) => name === BYPASS));
   if (etag !== undefined) headers.set("if-match", etag);
+  if (size !== undefined) headers.set(IF_SIZE, size.trim());
   const query = new Map(VersionId === undefined ? [] : [["versionId", VersionId]]);
   const request = { ...call.request, method: "DELETE", key: Key, headers, query };
   try {

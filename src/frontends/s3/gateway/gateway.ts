@@ -20,7 +20,7 @@ import { type ClusterAccess, Owners } from "../../iam/owners.ts";
 import { type Signer, stsResult } from "../../iam/sessions.ts";
 import type { Algorithm } from "../../s3-protocol/checksums.ts";
 import { readXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { payloadOf } from "../../s3-protocol/payload.ts";
+import { type Payload, payloadOf } from "../../s3-protocol/payload.ts";
 import { gathered } from "../../s3-protocol/piece-reader.ts";
 import { formAnswer, parsePostForm } from "../../s3-protocol/post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
@@ -41,9 +41,10 @@ import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
 import { memoryNeedOf, reserving } from "./memory-needs.ts";
-import { operationOf } from "./operations.ts";
+import { acceptedRequest, operationOf } from "./operations.ts";
 import { isPageRead, servePage } from "./pages.ts";
 import { recordDocument, recordExchange } from "./record-exchange.ts";
+import { RefusalLog } from "./refusal-log.ts";
 import type { Siblings } from "./siblings.ts";
 import { headersOfView, mayNameView, Views } from "./views.ts";
 
@@ -147,6 +148,7 @@ export class Gateway {
   readonly #listeners: Listeners;
   readonly #views: Views;
   readonly #admin: AdminEndpoint | undefined;
+  readonly #refusals: RefusalLog;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(given: GatewayParts) {
@@ -159,6 +161,7 @@ export class Gateway {
       ),
     };
     this.#parts = parts;
+    this.#refusals = new RefusalLog(parts.runtime);
     this.requestLog = parts.requestLog;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime, parts.providers);
@@ -199,6 +202,7 @@ export class Gateway {
     const refuse = async (error: unknown): Promise<S3Response> => {
       const thrown = await this.#owners.errorFor(error);
       recordFailure(record, thrown);
+      if (request !== undefined) this.#refusals.note(thrown, request);
       return this.#refusal(thrown, method, target, requestId);
     };
     let answer: S3Response;
@@ -309,7 +313,7 @@ export class Gateway {
     };
     if (signed !== undefined || !isForm(request)) {
       const whole = withHeadersOfUrl(request);
-      const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
+      const payload = (accepted: S3Request, wanted?: Algorithm) => payloadOf(accepted, signed, source, wanted);
       const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
       if (signed !== undefined || !isPageRead(whole)) return await run(whole);
       const settings = await owners.gateway.buckets.settings(request.bucket).catch(async (error: unknown) => {
@@ -356,6 +360,7 @@ export class Gateway {
       .answer(request, source, this.arrivalOf(request, peer), record, onAccepted)
       .catch(async (error: unknown) => {
         const thrown = await this.#owners.errorFor(error);
+        this.#refusals.note(thrown, request, "admin API");
         const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
         return admin.refusal(thrown, path, requestId, record, report);
       });
@@ -406,6 +411,7 @@ export class Gateway {
       const { status, code, message: Message, cause } = asS3Error(thrown);
       if (cause !== undefined) throw thrown;
       recordFailure(record, thrown);
+      this.#refusals.note(thrown, request, "STS");
       const Code = code === "MalformedPolicy" ? "MalformedPolicyDocument" : code;
       return { status, body: stsXml("ErrorResponse", { Error: { Type: "Sender", Code, Message }, RequestId }) };
     }
@@ -433,7 +439,9 @@ function isForm({ method, key, headers }: S3Request): boolean {
 }
 
 type Identified = Pick<Call, "signer" | "nowMs">;
-type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
+type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthorizer" | "document" | "by" | "payload"> & {
+  /** The body, as the headers of the accepted request describe it. */
+  payload(accepted: S3Request, wanted?: Algorithm): Payload;
   /** Looks the key or session of the request up again. */
   identifyAgain(): Promise<Identified>;
   readonly memory: Reservation | undefined;
@@ -473,11 +481,12 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const operation = operationOf(received.request);
   const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   if (received.record !== undefined) received.record.operation ||= name;
-  const named = { request: received.request, operation };
-  const request = mayNameView(named) ? await views.resolve(named, received.record) : received.request;
+  const named = { request: acceptedRequest(received.request, operation), operation };
+  const request = mayNameView(named) ? await views.resolve(named, received.record) : named.request;
+  const payload: Call["payload"] = (wanted) => received.payload(request, wanted);
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
-    const sent = await readXml(reserving(received.payload(), received.memory), ifEmpty);
+    const sent = await readXml(reserving(payload(), received.memory), ifEmpty);
     // A user may have been removed or disabled while it held back the body.
     if (signer?.caller.kind === "user") await received.identifyAgain();
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
@@ -503,7 +512,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
   await received.memory?.add(memoryNeedOf(name, request));
-  const call = { ...received, ...store, request, authorizer, currentAuthorizer, document, by: authorOf(signer) };
+  const call = { ...received, ...store, request, payload, authorizer, currentAuthorizer, document, by: authorOf(signer) };
   const answer = await (request.atMs === undefined ? handler(call) : readView(call, handler));
   const visible = await authorizer.visibleHeaders(answer.headers);
   const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;

@@ -19,7 +19,7 @@ export function lockOf(call: Call, { objectLock }: BucketSettings): Headers {
   const [mode, until, hold] = [LOCK.MODE, LOCK.UNTIL, LOCK.HOLD].map((name) => header(call, name));
   const isAsked = mode !== undefined || until !== undefined;
   if (objectLock === undefined) {
-    if (isAsked || hold !== undefined) throw withoutLock();
+    if (isAsked || (hold ?? "OFF") !== "OFF") throw withoutLock();
     return {};
   }
   const retention = isAsked ? retentionOf(mode, until, call.nowMs) : defaultRetention(objectLock, call.runtime.clock.wallMs());

@@ -16,7 +16,7 @@ import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
-import { checkConditions, conditionally } from "./conditions.ts";
+import { checkConditions, checkSizeCondition, conditionally } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
 import { lockOf } from "./locks.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
@@ -96,9 +96,10 @@ async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> 
   const path = nameOf(request);
   const always = periods.length > 0;
   try {
-    const done = await conditionally(call, path, (condition) =>
-      client.remove(path, { by, ifVersion: condition?.ifVersion, always }),
+    const done = await conditionally(call, path, async (condition) =>
+      condition?.ifAbsent ? undefined : await client.remove(path, { by, ifVersion: condition?.ifVersion, always }),
     );
+    if (done === undefined) return { status: 204 };
     call.sources?.add(done.random, sourceOf(call));
     return { status: 204, headers: deletedHeaders(periods, done) };
   } catch (error) {
@@ -124,7 +125,10 @@ async function deleteVersion(call: Call, periods: Periods, id: string, options: 
     stored = await find();
   }
   const [shown] = stored;
-  if (shown !== undefined) checkConditions(call, shown);
+  if (shown !== undefined) {
+    checkConditions(call, shown);
+    checkSizeCondition(call, shown);
+  }
   // Delete the newest version last, or an older one would become visible in its place.
   for (const version of stored.toReversed()) {
     try {

@@ -7,10 +7,17 @@
 import { assert } from "../../../core/base/errors.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { ACTIONS, type Action } from "../../iam/policy/actions.ts";
+import { GRANT_HEADERS, withAclOfGrants } from "../../s3-protocol/canned-acl.ts";
 import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../../s3-protocol/checksums.ts";
 import { invalidUri, type S3Request } from "../../s3-protocol/request.ts";
 import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
-import { rejectUnsupportedInput, type SupportedOptions } from "../../s3-protocol/unsupported-input.ts";
+import {
+  type InputRules,
+  looseSpelling,
+  type ParameterNames,
+  type SupportedOptions,
+  withoutUnsupportedInput,
+} from "../../s3-protocol/unsupported-input.ts";
 import { type XmlShape, xmlShape } from "../../s3-protocol/xml-shape.ts";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "./acl.ts";
 import { getObjectAttributes } from "./attributes.ts";
@@ -31,6 +38,7 @@ import type { Handler } from "./call.ts";
 import { BYPASS } from "./call.ts";
 import { getChanges } from "./changes.ts";
 import { completeMultipartUpload } from "./complete-upload.ts";
+import { IF_SIZE } from "./conditions.ts";
 import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
 import { deleteObjects } from "./delete-many.ts";
@@ -74,6 +82,8 @@ interface Row {
   readonly handler: Handler;
   readonly query?: readonly string[];
   readonly headers?: readonly string[];
+  /** See InputRules. */
+  readonly unimplemented?: readonly string[];
   readonly xml?: XmlShape;
   /** The operation reads bucket settings, which a gateway caches for a second. */
   readonly isCached?: true;
@@ -85,11 +95,13 @@ const VERSION = ["versionId"];
 const LISTING = ["prefix", "delimiter", "encoding-type"];
 const OBJECT_LISTING = [...LISTING, "max-keys", "metadata"];
 const CONTENT = ["cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires"];
+const ACL_HEADERS = ["x-amz-acl", ...GRANT_HEADERS];
+const CUSTOMER_KEY = ["algorithm", "key", "key-md5"].map((name) => `${ENCRYPTION}-customer-${name}`);
 const NEW_OBJECT = [
   ...CONTENT,
   ...Object.values(LOCK),
   ENCRYPTION,
-  "x-amz-acl",
+  ...ACL_HEADERS,
   "x-amz-checksum-algorithm",
   "x-amz-meta-",
   "x-amz-storage-class",
@@ -104,11 +116,12 @@ const READ = {
   showsEncryption: true,
   query: [...VERSION, "partNumber", ...CONTENT.map((name) => `response-${name}`)],
   headers: [...READ_CONDITIONS, "range", "if-range", "x-amz-checksum-mode"],
+  unimplemented: CUSTOMER_KEY,
 } as const;
 const TAG = "Tag*(Key Value)";
 const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
 const ACL = {
-  headers: ["x-amz-acl"],
+  headers: ACL_HEADERS,
   xml: xmlShape("AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName URI) Permission)))"),
 };
 
@@ -125,7 +138,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   CreateBucket: {
     route: "PUT /bucket",
     handler: createBucket,
-    headers: ["x-amz-acl", "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
+    headers: [...ACL_HEADERS, "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
     xml: xmlShape(`CreateBucketConfiguration(LocationConstraint Tags(${TAG}))`),
   },
   HeadBucket: { route: "HEAD /bucket", action: "ListBucket", handler: headBucket, isCached: true },
@@ -155,7 +168,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     action: "DeleteObject",
     handler: deleteObjects,
     headers: [BYPASS],
-    xml: xmlShape("Delete(Object*(Key VersionId ETag) Quiet)"),
+    xml: xmlShape("Delete(Object*(Key VersionId ETag Size) Quiet)"),
   },
 
   GetBucketLocation: setting("location", getLocation),
@@ -280,12 +293,13 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     handler: copyObject,
     headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, ...SOURCE, "x-amz-metadata-directive", "x-amz-tagging-directive"],
   },
-  DeleteObject: { route: "DELETE /bucket/key", handler: deleteObject, query: VERSION, headers: ["if-match", BYPASS] },
+  DeleteObject: { route: "DELETE /bucket/key", handler: deleteObject, query: VERSION, headers: ["if-match", IF_SIZE, BYPASS] },
   GetObjectAttributes: {
     route: "GET /bucket/key?attributes",
     handler: getObjectAttributes,
     query: VERSION,
     headers: [...READ_CONDITIONS, "x-amz-object-attributes", "x-amz-max-parts", "x-amz-part-number-marker"],
+    unimplemented: CUSTOMER_KEY,
   },
   GetObjectAcl: { route: "GET /bucket/key?acl", handler: getObjectAcl, query: VERSION },
   PutObjectAcl: { route: "PUT /bucket/key?acl", handler: putObjectAcl, query: VERSION, ...ACL },
@@ -321,6 +335,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     handler: uploadPart,
     query: ["partNumber"],
     headers: [...CHECKSUM_HEADERS, ENCRYPTION],
+    unimplemented: CUSTOMER_KEY,
   },
   UploadPartCopy: {
     route: "PUT /bucket/key?uploadId from",
@@ -328,12 +343,14 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     handler: uploadPartCopy,
     query: ["partNumber"],
     headers: [...SOURCE, "x-amz-copy-source-range", ENCRYPTION],
+    unimplemented: [...CUSTOMER_KEY, ...CUSTOMER_KEY.map((name) => name.replace("x-amz-", "x-amz-copy-source-"))],
   },
   ListParts: {
     route: "GET /bucket/key?uploadId",
     action: "ListMultipartUploadParts",
     handler: listParts,
     query: ["max-parts", "part-number-marker"],
+    unimplemented: CUSTOMER_KEY,
   },
   CompleteMultipartUpload: {
     route: "POST /bucket/key?uploadId",
@@ -343,12 +360,16 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     // Some clients send each part as ListParts returned it. LastModified is ignored, because the ETag identifies the part.
     xml: xmlShape(`CompleteMultipartUpload(Part*(PartNumber ETag Size LastModified ${CHECKSUM_ELEMENTS.join(" ")}))`),
   },
-  AbortMultipartUpload: { route: "DELETE /bucket/key?uploadId", handler: abortMultipartUpload },
+  AbortMultipartUpload: {
+    route: "DELETE /bucket/key?uploadId",
+    handler: abortMultipartUpload,
+    unimplemented: ["x-amz-if-match-initiated-time"],
+  },
 };
 
 /**
- * Query parameters that select an unsupported operation of S3 or MinIO. Writes reject every unknown parameter, but reads ignore
- * them, so without this list such a request would return the object or the listing.
+ * Query parameters that select an unsupported operation of S3 or MinIO. Unknown parameters are ignored, so without this list
+ * such a request would return the object or the listing.
  */
 const NOT_SERVED = [
   ...["abac", "analytics", "annotation", "default-storage-class", "events", "intelligent-tiering", "inventory", "lambdaArn"],
@@ -356,7 +377,16 @@ const NOT_SERVED = [
   ...["session", "torrent"],
 ];
 
-export interface Operation extends Omit<Row, keyof SupportedOptions>, SupportedOptions {
+/** The further parameters of unsupported operations. A write with one of them is not meant as a plain put or deletion. */
+const OF_UNSERVED_OPERATIONS = [
+  ...["id", "annotationName", "annotation-prefix", "max-annotation-results", "renameObject", "select-type"],
+  ...["metadataAnnotationTable", "metadataInventoryTable", "metadataJournalTable"],
+  ...["append", "position"], // Alibaba's and Ceph's AppendObject
+];
+/** These operations change only an unfinished upload. */
+const PART_OPERATIONS = ["UploadPart", "UploadPartCopy", "AbortMultipartUpload"];
+
+export interface Operation extends Omit<Row, keyof SupportedOptions>, InputRules {
   readonly name: string;
   readonly action: Action;
 }
@@ -370,19 +400,22 @@ const BY_ROUTE: ReadonlyMap<string, Operation> = new Map(
     const headers = new Set([...(row.headers ?? []), ...(row.xml === undefined ? [] : CHECKSUM_HEADERS)]);
     const action = row.action ?? ACTIONS.find((one) => one === name);
     assert(action !== undefined, `${name} has an action`);
-    return [row.route, { ...row, name, action, query, headers }];
+    const changesNoObject = /^(?:GET|HEAD) /.test(row.route) || PART_OPERATIONS.includes(name);
+    return [row.route, { ...row, name, action, query, headers, changesNoObject }];
   }),
 );
 /** Selecting parameters by priority. Unsupported ones come first (`GET ?part&uploadId` is not ListParts), `list-type` last. */
 const SELECTORS = [...new Set([...NOT_SERVED, ...[...BY_ROUTE.keys()].flatMap((route) => selectorOf(route) ?? [])])].sort(
   (a, b) => Number(a === "list-type") - Number(b === "list-type"),
 );
-const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "list-type").map((name) => name.toLowerCase()));
+const PARAMETERS: ParameterNames = {
+  selectors: new Set(SELECTORS.filter((name) => name !== "list-type").map((name) => name.toLowerCase())),
+  others: new Set(
+    ["list-type", ...OF_UNSERVED_OPERATIONS, ...Object.values(OPERATIONS).flatMap(({ query = [] }) => query)].map(looseSpelling),
+  ),
+};
 
-/**
- * Finds the operation of a request, and checks that it supports all of the request's headers and parameters.
- * @throws S3Error InvalidURI, MethodNotAllowed, and as rejectUnsupportedInput
- */
+/** Finds the operation of a request. @throws S3Error InvalidURI, MethodNotAllowed, NotImplemented */
 export function operationOf(request: S3Request): Operation {
   const { method, bucket, key, query, headers } = request;
   if (request.hasInvalidQuery) throw invalidUri();
@@ -395,11 +428,13 @@ export function operationOf(request: S3Request): Operation {
     if (query.size === 0 && route === plain) throw new S3Error("MethodNotAllowed", `There is no such operation: ${route}`);
     throw refused(selector === undefined ? `${route} with these parameters` : route);
   }
-  const isKnown = (name: string): boolean =>
-    SELECTORS_IN_LOWER_CASE.has(name.toLowerCase()) ||
-    [...operation.query].some((own) => own.toLowerCase() === name.toLowerCase());
-  rejectUnsupportedInput(request, operation, isKnown);
   return operation;
+}
+
+/** The request as the operation's handler and the policies see it. @throws S3Error as withoutUnsupportedInput and withAclOfGrants */
+export function acceptedRequest(request: S3Request, operation: Operation): S3Request {
+  const supported = withoutUnsupportedInput(request, operation, PARAMETERS);
+  return operation.headers.has("x-amz-acl") ? withAclOfGrants(supported) : supported;
 }
 
 /** Whether a parameter of this name selects an operation. */

@@ -3,6 +3,7 @@
 import { formatValues } from "../../../core/access/audit-values.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { TAGGING } from "../../s3-protocol/attributes.ts";
+import { GRANT_READ } from "../../s3-protocol/canned-acl.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type S3Request, uriDecoded, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { type RequestRecord, targetIn } from "../log/request-record.ts";
@@ -10,7 +11,16 @@ import { BYPASS, type S3Response } from "./call.ts";
 import { operationOf } from "./operations.ts";
 
 /** The headers that decide who can read an object, or whether it can be deleted. */
-const LOGGED_HEADERS = ["x-amz-acl", TAGGING, LOCK.MODE, LOCK.UNTIL, LOCK.HOLD, BYPASS, "x-amz-bucket-object-lock-enabled"];
+const LOGGED_HEADERS = [
+  "x-amz-acl",
+  GRANT_READ,
+  TAGGING,
+  LOCK.MODE,
+  LOCK.UNTIL,
+  LOCK.HOLD,
+  BYPASS,
+  "x-amz-bucket-object-lock-enabled",
+];
 
 /** `request` is undefined if it could not be parsed. */
 export function recordExchange(

@@ -1,0 +1,108 @@
+/** Input that real clients send beyond Amazon's model is ignored, unless that could change or delete the wrong data. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { acceptedRequest, operationOf } from "../../../src/frontends/s3/gateway/operations.ts";
+import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
+import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
+import { MODEL } from "./amazon-model.ts";
+import { ServedS3 } from "./served.ts";
+
+const EMPTY_CRC = { "x-amz-checksum-crc32": "AAAAAA==" };
+const EVERYBODY = { "x-amz-grant-read": 'uri="http://acs.amazonaws.com/groups/global/AllUsers"' };
+let s3: ServedS3;
+
+beforeAll(async () => {
+  s3 = await ServedS3.start();
+  await s3.send("PUT", "/photos");
+  await s3.send("PUT", "/photos/source", "new");
+});
+afterAll(() => s3[Symbol.asyncDispose]());
+
+test.each([
+  ["/source", { ...EMPTY_CRC, "x-amz-te": "append-md5" }],
+  ["/source", { "x-amz-server-side-encryption": "AES256", "x-amz-from-the-future": "1", "x-amz-copy-source": "other/a" }],
+  ["/source?versionId=&partNumber=", { "x-amz-expected-bucket-owner": "" }],
+  ["?max-keys=&encoding-type=&start-after=", { "if-match": '"0"' }],
+  ["?list-type=2&marker=", {}],
+  ["?versions&max-keys=&marker=", {}],
+])("a read ignores %s %j", async (target, headers) => {
+  const { status, text } = await s3.send("GET", `/photos${target}`, "", headers);
+  expect([status, text]).toEqual([200, target.startsWith("/") ? "new" : expect.stringContaining("<Key>source</Key>")]);
+});
+
+test.each([
+  ["?response-content-type=text%2Fhtml&trace=7", {}],
+  ["", { "x-amz-grant-read": "", "x-amz-sdk-checksum-algorithm": "", "x-amz-checksum-algorithm": "" }],
+  ["", { "x-amz-copy-source-if-match": '"0"', "x-amz-server-side-encryption-bucket-key-enabled": "false" }],
+  ["", { "x-amz-object-lock-legal-hold": "OFF", "x-amz-object-lock-event-hold": "OFF" }],
+  ["", { "x-amz-copy-source": "photos/source", ...EMPTY_CRC }],
+])("a put ignores %s %j", async (query, headers) => {
+  await s3.send("PUT", "/photos/a", "old");
+  expect((await s3.send("PUT", `/photos/a${query}`, "x-amz-copy-source" in headers ? "" : "new", headers)).status).toBe(200);
+  const read = await s3.send("GET", "/photos/a", "", { "x-amz-checksum-mode": "ENABLED" });
+  expect([read.text, read.headers.get("x-amz-checksum-crc32")]).toEqual(["new", null]);
+});
+
+test.each([
+  ["PUT", "", EMPTY_CRC, 400],
+  ["PUT", "", { "x-amz-write-offset-bytes": "0" }, 501],
+  ["PUT", "", { "x-amz-rename-source": "off" }, 501],
+  ["PUT", "", { "if-match": "" }, 412],
+  ["PUT", "", { "x-amz-copy-source": "" }, 400],
+  ["PUT", "", { "x-amz-grant-write": EVERYBODY["x-amz-grant-read"] }, 501],
+  ["PUT", "", { "x-amz-grant-read": "id=qdfs, id=somebody" }, 501],
+  ["PUT", "", { ...EVERYBODY, "x-amz-acl": "private" }, 400],
+  ["PUT", "?uploadId=&partNumber=1", {}, 404],
+  ["PUT", "?upload-id=1", {}, 501],
+  ["PUT", "?If-Unmodified-Since=2000", {}, 501],
+  ["DELETE", "?versionId=", {}, 400],
+  ["DELETE", "?version_id=1", {}, 501],
+  ["DELETE", "", { "x-amz-if-match-size": "4" }, 412],
+  ["DELETE", "", { "x-amz-if-match-size": "" }, 400],
+])("%s %s %j is refused, and changes nothing", async (method, query, headers, status) => {
+  await s3.send("PUT", "/photos/a", "old");
+  expect((await s3.send(method, `/photos/a${query}`, method === "PUT" ? "new" : "", headers)).status).toBe(status);
+  expect((await s3.send("GET", "/photos/a")).text).toBe("old");
+});
+
+test("a put ignores no parameter of Amazon's model, except for those that describe a response", () => {
+  const names = MODEL.flatMap(({ query, inputs }) => [
+    ...query.map(([name]) => name),
+    ...inputs.filter(({ place }) => place === "query").map(({ name }) => name),
+  ]);
+  for (const name of new Set(names.filter((one) => !/^(x|response)-/.test(one)))) {
+    const request = parseRequest("PUT", `/photos/a?${name.toUpperCase().replaceAll("-", "")}=1`, []);
+    expect(() => acceptedRequest(request, operationOf(request)), name).toThrow("does not support");
+  }
+});
+
+test("parts and aborts ignore the headers of their upload", async () => {
+  const repeated = { "if-none-match": "*", "x-amz-object-lock-mode": "GOVERNANCE", "x-amz-website-redirect-location": "/a" };
+  const upload = `/photos/parts?uploadId=${(await s3.send("POST", "/photos/parts?uploads")).xml.textOf("UploadId")}`;
+  expect((await s3.send("PUT", `${upload}&partNumber=1`, "x", repeated)).status).toBe(200);
+  expect((await s3.send("DELETE", upload, "", repeated)).status).toBe(204);
+});
+
+test.each(["Suspended", "Enabled"])("DeleteObjects takes Size as a condition, with versioning %s", async (Status) => {
+  const bucket = `/${Status.toLowerCase()}`;
+  await s3.send("PUT", bucket);
+  if (Status === "Enabled") await s3.send("PUT", `${bucket}?versioning`, xml("VersioningConfiguration", { Status }));
+  const VersionId = (await s3.send("PUT", `${bucket}/a`, "hello")).headers.get("x-amz-version-id") ?? undefined;
+  const remove = async (Size) => {
+    const answer = await s3.send("POST", `${bucket}?delete`, xml("Delete", { Object: { Key: "a", VersionId, Size } }));
+    return [answer.xml.first("Error")?.textOf("Code"), (await s3.send("HEAD", `${bucket}/a`)).status];
+  };
+  expect(await remove(6)).toEqual(["PreconditionFailed", 200]);
+  expect(await remove(5)).toEqual([undefined, 404]);
+  expect(await remove(5)).toEqual([undefined, 404]);
+});
+
+test("grant headers set the two ACLs, and a public access block refuses the public one", async () => {
+  const anonymousRead = async () => (await fetch(`${s3.gateway.endpoint}/photos/granted`)).status;
+  const owner = { "x-amz-grant-full-control": 'id="qdfs"' };
+  await s3.send("PUT", "/photos/granted", "x", { ...owner, ...EVERYBODY });
+  expect(await anonymousRead()).toBe(200);
+  await s3.send("PUT", "/photos/granted?acl", "", owner);
+  expect(await anonymousRead()).toBe(403);
+  await s3.send("PUT", "/photos?publicAccessBlock", xml("PublicAccessBlockConfiguration", { BlockPublicAcls: true }));
+  expect((await s3.send("PUT", "/photos/granted", "x", EVERYBODY)).status).toBe(403);
+});
