@@ -1,31 +1,46 @@
 /** The conditions of a run in words. Figures are never shown without them. */
+import type { Column } from "../../core/base/table.ts";
 import { formatCount, formatMany, formatSize } from "../../core/base/units.ts";
+import { quorumName } from "../../core/cluster/quorum/quorum-spec.ts";
 import { hasContent, type OperationKind } from "./mix.ts";
 import type { BenchResult } from "./result.ts";
 import { formatSizes } from "./sizes.ts";
 
 /** All conditions, in several lines. */
 export function conditionLines(result: BenchResult): readonly string[] {
-  const { quorum, clients, procs, inFlight, ratePerSec, machine, missingProcesses: missing = [] } = result;
+  const { quorum, clients, procs, inFlight, ratePerSec, machine, count = 0, missingProcesses: missing = [] } = result;
   const load = ratePerSec === null ? "closed loop" : `open loop at ${ratePerSec} ops/s, latency from the intended start`;
   const processes = procs === 1 ? "" : ` in ${procs} processes`;
   const warmUp = result.warmUpSec > 0 ? ` after ${result.warmUpSec} s of warm-up` : "";
+  const ended = Object.values(result.operations).reduce((sum, kind) => sum + kind.count + kind.refused + kind.errors, 0);
   const store = quorum
-    ? `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorum.name}), fsync before every acknowledgement`
+    ? `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorumName(quorum)}), fsync before every acknowledgement`
     : `S3 bucket ${result.s3?.bucket} at ${result.s3?.endpoints.join(", ")}`;
   return [
     `${result.mix}: ${formatMany(clients, "client")} × ${inFlight} in flight${processes}, ${load}, ${result.durationSec.toFixed(1)} s${warmUp}`,
     `${store}, ${formatSizes(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
     `qdfs ${result.version}, ${result.startedAt}; the bench ran on ${formatMany(machine.cores, "core")} (${machine.cpu}), ${formatSize(machine.memoryBytes)}, ${machine.os}`,
+    ...(ended < count ? [`the run ended after ${formatCount(ended)} of ${formatMany(count, "operation")}`] : []),
     ...missing.map(({ message }) => `MISSING: ${message}; the figures only cover the other processes`),
   ];
 }
 
 /** The titles of the figures per node. The nodes of an S3 service are unknown, so its figures are per endpoint. */
-export function nodeTitles({ s3 }: BenchResult): Readonly<Record<"node" | "puts" | "gets" | "files", string>> {
+export function nodeTitles({ s3 }: BenchResult): Readonly<Record<"node" | "puts" | "gets", string>> {
   return s3
-    ? { node: "endpoint", puts: "writes", gets: "gets", files: "files listed" }
-    : { node: "node", puts: "puts coordinated", gets: "gets served", files: "files held" };
+    ? { node: "endpoint", puts: "writes", gets: "gets" }
+    : { node: "node", puts: "puts coordinated", gets: "gets served" };
+}
+
+/** The columns with what a state query found for each node. Other runs have none. */
+export function foundColumns({ found, s3 }: BenchResult): readonly Column<string>[] {
+  if (found === undefined) return [];
+  const column = (title: string, counts: Readonly<Record<string, number | null>>): Column<string> => ({
+    title,
+    cell: (node) => (typeof counts[node] === "number" ? formatCount(counts[node]) : "unknown"),
+  });
+  const listed = column(s3 ? "files listed" : "files assigned", found.perNode);
+  return found.heldPerNode ? [listed, column("files held", found.heldPerNode)] : [listed];
 }
 
 /** The conditions that matter for a figure of one kind, short enough for its table row. */

@@ -11,8 +11,8 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import type { Clock, Timers } from "../../core/ports.ts";
 import { ALL, type Share } from "./share.ts";
 
-/** Performs one operation for a logical client. Resolves with false if it failed. */
-export type Start = (client: number, sinceMs: number) => Promise<boolean>;
+/** Performs one operation for a logical client. `isMeasured` is false during the warm-up. Resolves with false if it failed. */
+export type Start = (client: number, sinceMs: number, isMeasured: boolean) => Promise<boolean>;
 
 /**
  * Pause of a slot after a failure. If the cluster is gone, operations fail within microseconds, and a busy loop measures nothing.
@@ -26,10 +26,14 @@ export interface LoadPlan {
   readonly clients: number;
   /** Concurrent operations of each client. */
   readonly inFlight: number;
+  /** Includes the warm-up. */
   readonly durationMs: number;
+  readonly warmUpMs?: number;
+  /** The most operations to start after the warm-up, over all clients of all processes. */
+  readonly count?: number;
   /** Operations per second over all clients of all processes. Null for a closed loop. */
   readonly ratePerSec: number | null;
-  /** The part of an open loop's operations that this process starts. Default: all. */
+  /** The part of `count`, or of an open loop's operations, that this process starts. Default: all. */
   readonly share?: Share;
 }
 
@@ -51,11 +55,15 @@ export async function drive(plan: LoadPlan, pace: Pace, start: Start): Promise<n
 
 function closedSlot(plan: LoadPlan, pace: Pace, start: Start, startMs: number): (client: number) => Promise<void> {
   const endMs = startMs + plan.durationMs;
+  const { warmUpMs = 0, count = Number.POSITIVE_INFINITY, share = ALL } = plan;
+  let next = share.index;
   return async (client) => {
-    while (!pace.stopped()) {
+    while (!pace.stopped() && next < count) {
       const nowMs = pace.clock.monotonicMs();
       if (nowMs >= endMs) return;
-      if (!(await start(client, nowMs))) await sleep(pace.timers, ERROR_PAUSE_MS);
+      const isMeasured = nowMs >= startMs + warmUpMs;
+      if (isMeasured) next += share.of;
+      if (!(await start(client, nowMs, isMeasured))) await sleep(pace.timers, ERROR_PAUSE_MS);
     }
   };
 }
@@ -67,18 +75,20 @@ function openSlot(
   start: Start,
   startMs: number,
 ): (client: number) => Promise<void> {
-  const operations = Math.floor((plan.durationMs / 1000) * ratePerSec);
-  const { index, of } = plan.share ?? ALL;
-  let next = index;
+  const { warmUpMs = 0, count = Number.POSITIVE_INFINITY, share = ALL } = plan;
+  const firstMeasured = Math.ceil((warmUpMs * ratePerSec) / 1000);
+  const operations = Math.min(Math.floor((plan.durationMs / 1000) * ratePerSec), firstMeasured + count);
+  let next = share.index;
   return async (client) => {
     while (!pace.stopped() && next < operations) {
       const dueMs = startMs + (next / ratePerSec) * 1000;
-      next += of;
+      const isMeasured = next >= firstMeasured;
+      next += share.of;
       const freeMs = pace.clock.monotonicMs();
       if (freeMs < dueMs) await sleep(pace.timers, dueMs - freeMs);
       const nowMs = pace.clock.monotonicMs();
       const heldUpByTimer = freeMs < dueMs && nowMs - dueMs < TIMER_SLACK_MS;
-      await start(client, heldUpByTimer ? nowMs : dueMs);
+      await start(client, heldUpByTimer ? nowMs : dueMs, isMeasured);
     }
   };
 }

@@ -46,12 +46,14 @@ export async function runLoad({ plan, share, operations, nodes, runtime, startMs
     clients: Math.ceil((plan.clients - index) / of),
     inFlight: plan.inFlight,
     durationMs: plan.warmUpMs + plan.durationMs,
+    warmUpMs: plan.warmUpMs,
+    count: plan.count,
     ratePerSec: plan.ratePerSec,
     share,
   };
   try {
-    await drive(load, { clock, timers, stopped }, (client, sinceMs) =>
-      operations.draw((client - 1) * of + index + 1, sinceMs, sinceMs < fromMs ? undefined : meter),
+    await drive(load, { clock, timers, stopped }, (client, sinceMs, isMeasured) =>
+      operations.draw((client - 1) * of + index + 1, sinceMs, isMeasured ? meter : undefined),
     );
   } finally {
     stopTicking();

@@ -2,7 +2,7 @@
 import { formatCount, formatSize } from "../../core/base/units.ts";
 import { type Chart, COLOURS, chartHtml, escapeHtml, type Line } from "../../core/views/chart.ts";
 import { judgementLines } from "../check/format.ts";
-import { conditionLines, nodeTitles, rowConditions } from "./conditions.ts";
+import { conditionLines, foundColumns, nodeTitles, rowConditions } from "./conditions.ts";
 import { hasContent, type OperationKind } from "./mix.ts";
 import { STYLE } from "./page-style.ts";
 import { type BenchResult, kindsOf } from "./result.ts";
@@ -147,9 +147,9 @@ function figuresTable(result: BenchResult): string {
 }
 
 function nodesTable(result: BenchResult): string {
-  const found = result.found?.perNode;
+  const found = foundColumns(result);
   const named = nodeTitles(result);
-  const titles = [named.node, named.puts, "per second", named.gets, "per second", ...(found ? [named.files] : [])];
+  const titles = [named.node, named.puts, "per second", named.gets, "per second", ...found.map(({ title }) => title)];
   const perSec = (count: number) => formatCount(Math.round(count / (result.durationSec || 1)));
   const rows = Object.entries(result.perNode).map(([node, { puts, gets }]) => [
     node,
@@ -157,7 +157,7 @@ function nodesTable(result: BenchResult): string {
     perSec(puts),
     formatCount(gets),
     perSec(gets),
-    ...(found ? [formatCount(found[node] ?? 0)] : []),
+    ...found.map(({ cell }) => cell(node)),
   ]);
   return table(titles, rows);
 }

@@ -24,8 +24,10 @@ export interface BenchPlan {
   readonly inFlight: number;
   /** Duration of the load before measuring begins. */
   readonly warmUpMs: number;
-  /** Duration of measuring. With untilStable, the maximum. */
+  /** Duration of measuring. With `untilStable` or `count`, the maximum. */
   readonly durationMs: number;
+  /** End the run after this many measured operations over all clients, including refused and failed ones. */
+  readonly count?: number;
   /** End the run once the throughput is stable (stability.ts). */
   readonly untilStable: boolean;
   /** Sizes of contents. */
@@ -55,6 +57,7 @@ export interface PlanFlags {
   readonly inFlight?: string;
   readonly warmUp?: string;
   readonly duration?: string;
+  readonly count?: string;
   readonly untilStable?: boolean;
   readonly size?: string;
   readonly keys?: string;
@@ -75,6 +78,7 @@ export const PLAN_DEFAULTS = {
   warmUp: "0s",
   duration: "10s",
   durationUntilStable: "60s",
+  durationWithCount: "1h",
   size: "4KiB",
   files: "1000",
   keys: "uniform",
@@ -91,11 +95,13 @@ const DURATION_MS_MAX = 7 * 86_400_000;
 export function planOf(flags: PlanFlags): BenchPlan {
   const ratePerSec = flags.rate === undefined ? null : rateOf(flags.rate);
   const untilStable = flags.untilStable === true;
+  if (untilStable && flags.count !== undefined) throw bad("--count cannot be combined with --until-stable");
   return {
     mix: mixOf(flags),
     ...concurrencyOf(flags, ratePerSec),
     warmUpMs: warmUpOf(flags.warmUp ?? PLAN_DEFAULTS.warmUp),
-    durationMs: durationOf(flags.duration ?? (untilStable ? PLAN_DEFAULTS.durationUntilStable : PLAN_DEFAULTS.duration)),
+    durationMs: durationOf(flags.duration ?? defaultDuration(flags)),
+    ...(flags.count !== undefined && { count: parseCount(flags.count, "--count", 1) }),
     untilStable,
     sizes: sizesOf(flags),
     files: parseCount(flags.files ?? PLAN_DEFAULTS.files, "--files", 1, BENCH_FILES_MAX),
@@ -104,6 +110,11 @@ export function planOf(flags: PlanFlags): BenchPlan {
     cleanup: flags.cleanup === true,
     check: flags.check === true,
   };
+}
+
+function defaultDuration({ count, untilStable }: PlanFlags): string {
+  if (count !== undefined) return PLAN_DEFAULTS.durationWithCount;
+  return untilStable ? PLAN_DEFAULTS.durationUntilStable : PLAN_DEFAULTS.duration;
 }
 
 /** If only --procs is given, each process runs at least one client. */
@@ -127,6 +138,10 @@ function bad(message: string): QdfsError {
 
 function mixOf(flags: PlanFlags): Mix {
   if (flags.operations !== undefined) {
+    if (/^\d+$/.test(flags.operations))
+      throw bad(
+        `--operations takes operation types, as in get=6,put=3. For a number of operations, use --count ${flags.operations}`,
+      );
     if (flags.mix === undefined && flags.only === undefined) return parseOperations(flags.operations);
     throw bad("--operations cannot be combined with --mix or --only");
   }

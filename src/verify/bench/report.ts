@@ -1,8 +1,8 @@
-/** Formats the result as tables. Every row of figures also shows its conditions, so that it can be quoted. */
+/** Formats the result as tables that fit 80 columns, below the conditions of the run. */
 import { columnsOf, tableLines } from "../../core/base/table.ts";
 import { formatCount, formatSize } from "../../core/base/units.ts";
 import { judgementLines } from "../check/format.ts";
-import { conditionLines, nodeTitles, rowConditions } from "./conditions.ts";
+import { conditionLines, foundColumns, nodeTitles } from "./conditions.ts";
 import type { KindResult } from "./load-counts.ts";
 import { hasContent, KINDS, type OperationKind } from "./mix.ts";
 import { type BenchResult, errorsOf, kindsOf } from "./result.ts";
@@ -10,27 +10,23 @@ import type { SeriesRow } from "./series.ts";
 
 type Row = readonly string[];
 
-const TITLES = ["", "ops", "ops/s", "bytes/s", "p50 ms", "p95 ms", "p99 ms", "p99.9 ms", "max ms", "errors", "conditions"];
+const TITLES = ["", "ops", "ops/s", "bytes/s", "p50 ms", "p95 ms", "p99 ms", "p99.9 ms", "max ms", "errors"];
 
 /** Lines without line ends. */
 export function reportOf(result: BenchResult): readonly string[] {
-  const rows = kindsOf(result).map((kind) => rowOf(kind, result.operations[kind], rowConditions(result, kind)));
+  const rows = kindsOf(result).map((kind) => rowOf(kind, result.operations[kind]));
   const titles = nodeTitles(result);
+  const found = foundColumns(result);
   const nodes: Row[] = [];
   for (const [node, { puts, gets }] of Object.entries(result.perNode)) {
-    nodes.push([
-      node,
-      formatCount(puts),
-      formatCount(gets),
-      ...(result.found ? [formatCount(result.found.perNode[node] ?? 0)] : []),
-    ]);
+    nodes.push([node, formatCount(puts), formatCount(gets), ...found.map(({ cell }) => cell(node))]);
   }
   return [
     ...conditionLines(result),
     "",
     ...tableOf(TITLES, rows),
     "",
-    ...tableOf([titles.node, titles.puts, titles.gets, ...(result.found ? [titles.files] : [])], nodes),
+    ...tableOf([titles.node, titles.puts, titles.gets, ...found.map(({ title }) => title)], nodes),
     ...stabilityLines(result),
     ...foundLines(result),
     ...refusedLines(result),
@@ -48,7 +44,7 @@ export function seriesLine(row: SeriesRow): string {
   return `${row.fromSec.toFixed(0).padStart(4)} s  ${[...kinds, ...errors].join("; ") || "no operation ended"}`;
 }
 
-function rowOf(kind: OperationKind, result: KindResult, conditions: string): Row {
+function rowOf(kind: OperationKind, result: KindResult): Row {
   const { count, perSec, bytesPerSec, p50Ms, p95Ms, p99Ms, p999Ms, maxMs, errors } = result;
   return [
     kind,
@@ -57,7 +53,6 @@ function rowOf(kind: OperationKind, result: KindResult, conditions: string): Row
     hasContent(kind) ? formatSize(bytesPerSec) : "-",
     ...[p50Ms, p95Ms, p99Ms, p999Ms, maxMs].map(ms),
     formatCount(errors),
-    conditions,
   ];
 }
 
@@ -100,7 +95,7 @@ function errorsOfKind(kind: OperationKind, { errorCodes }: KindResult): readonly
 }
 
 /** The text columns. All others are figures. */
-const TEXT_COLUMNS: readonly string[] = ["", "node", "endpoint", "conditions"];
+const TEXT_COLUMNS: readonly string[] = ["", "node", "endpoint"];
 
 function tableOf(titles: readonly string[], rows: readonly Row[]): readonly string[] {
   return tableLines(

@@ -22,6 +22,7 @@ const CONDITIONS = [
   "inFlight",
   "ratePerSec",
   "warmUpSec",
+  "count",
   "sizeBytes",
   "sizes",
   "files",
@@ -34,7 +35,7 @@ const CONDITIONS = [
 ] as const;
 
 /** Values for results of older versions, which lack these fields. */
-const UNSAID: Readonly<Record<string, unknown>> = { procs: 1, warmUpSec: 0, keys: "uniform" };
+const UNSAID: Readonly<Record<string, unknown>> = { count: null, procs: 1, warmUpSec: 0, keys: "uniform" };
 
 const FIGURES = [
   ["perSec", false],
@@ -73,8 +74,8 @@ function resultFigures(result: Readonly<Record<string, unknown>>): ResultFigures
     if (said !== undefined) conditions.set(name, formatValue(said));
   }
   const seconds = result.durationSec;
-  // The duration is measured, so it always differs by some milliseconds.
-  if (typeof seconds === "number") conditions.set("durationSec", String(Math.round(seconds)));
+  // The duration is measured, so it always differs by some milliseconds. With --count, it is a result and not a condition.
+  if (typeof seconds === "number" && result.count === undefined) conditions.set("durationSec", String(Math.round(seconds)));
   return { conditions, figures: [...totalOf(result), ...KINDS.flatMap((kind) => figuresOf(kind, result))] };
 }
 

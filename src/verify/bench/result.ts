@@ -40,6 +40,8 @@ export interface BenchResult extends Origin {
   readonly warmUpSec: number;
   /** From the end of the warm-up to the end of the last operation. This may be longer than requested, if that operation hangs. */
   readonly durationSec: number;
+  /** The number of operations that was requested with --count. */
+  readonly count?: number;
   /** Size of contents. If they differ, the expected mean. */
   readonly sizeBytes: number;
   readonly sizes: Sizes;
@@ -62,7 +64,7 @@ export interface BenchResult extends Origin {
   /** Present if the run was to end once the throughput was stable. */
   readonly stability?: Stability;
   /** What the last listings found, if there were any. */
-  readonly found?: { readonly files: number; readonly perNode: Readonly<Record<string, number>> };
+  readonly found?: Found;
   /**
    * Client processes that could not start, or ended early. Their counts are in the result, but the load was lower than requested.
    * Left out if there were none.
@@ -70,6 +72,14 @@ export interface BenchResult extends Origin {
   readonly missingProcesses?: readonly MissingProcess[];
   /** Present if it was requested: whether all answers, including those before measuring began, are linearizable. */
   readonly check?: BenchCheck;
+}
+
+export interface Found {
+  readonly files: number;
+  /** The number of files that each DataNode should hold. For S3, the number that each endpoint listed. */
+  readonly perNode: Readonly<Record<string, number>>;
+  /** The number of files whose current version each DataNode confirmed after the run. Null if it did not say. Absent for S3. */
+  readonly heldPerNode?: Readonly<Record<string, number | null>>;
 }
 
 export interface MissingProcess {

@@ -3,6 +3,8 @@
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatMany } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
 
 import { KeptHistory } from "./check.ts";
@@ -14,7 +16,7 @@ import { needsFiles } from "./mix.ts";
 import type { Observer } from "./observer.ts";
 import { Operations, pathOf } from "./operations.ts";
 import type { BenchPlan } from "./plan.ts";
-import type { BenchResult, Origin } from "./result.ts";
+import type { BenchResult, Found, Origin } from "./result.ts";
 import { type Interval, type SeriesRow, seriesRow } from "./series.ts";
 import { ALL } from "./share.ts";
 import { meanBytesOf } from "./sizes.ts";
@@ -83,6 +85,7 @@ type Conditions =
   | "inFlight"
   | "ratePerSec"
   | "warmUpSec"
+  | "count"
   | "sizeBytes"
   | "sizes"
   | "files"
@@ -98,6 +101,7 @@ function conditionsOf({ plan, directory }: FleetJob): Pick<BenchResult, Conditio
     inFlight,
     ratePerSec,
     warmUpSec: warmUpMs / 1000,
+    ...(plan.count !== undefined && { count: plan.count }),
     sizeBytes,
     sizes,
     files,
@@ -187,9 +191,17 @@ class Run {
       seriesIntervalSec: intervalMs / 1000,
       series,
       ...(plan.untilStable ? { stability: merged.stability } : {}),
-      ...(found.size > 0 ? { found: foundByNode(found) } : {}),
+      ...(found.size > 0 ? { found: await this.#withHeld(foundByNode(found)) } : {}),
       ...(missing.length > 0 ? { missingProcesses: missing.map(({ code, message }) => ({ code, message })) } : {}),
     };
+  }
+
+  /** A listing only says what a DataNode should hold, so each is asked what it does hold. This is not measured. */
+  async #withHeld(found: Found): Promise<Found> {
+    if (this.#target.countHeld === undefined) return found;
+    const heldPerNode: Record<string, number | null> = {};
+    for (const node of this.#job.nodes) heldPerNode[node] = await this.#target.countHeld(node, () => this.#stopped());
+    return { ...found, heldPerNode };
   }
 
   async cleanup(): Promise<void> {
@@ -200,6 +212,9 @@ class Run {
       () => false,
       (index) => removeIfThere(this.#target, pathOf(directory, index, plan.mix)),
     );
+    const why = await this.#target.emptyTrash?.(directory);
+    if (why)
+      this.#ports.progress?.(`files may remain in the trash: ${why}. To remove them: ${shellCommand`qdfs purge ${directory}`}`);
   }
 
   async #preload(): Promise<void> {
@@ -231,6 +246,7 @@ class Run {
 
 function formatPlan(plan: BenchPlan): string {
   const warmUp = plan.warmUpMs > 0 ? `warming up for ${plan.warmUpMs / 1000} s, then ` : "";
+  if (plan.count !== undefined) return `${warmUp}measuring ${formatMany(plan.count, "operation")}`;
   const until = plan.untilStable ? "until the throughput is stable, at most " : "for ";
   return `${warmUp}measuring ${until}${plan.durationMs / 1000} s`;
 }
@@ -272,7 +288,7 @@ function foundBy(ends: readonly LoadEnd[]): ReadonlyMap<string, number> {
   return found;
 }
 
-function foundByNode(found: ReadonlyMap<string, number>): NonNullable<BenchResult["found"]> {
+function foundByNode(found: ReadonlyMap<string, number>): Found {
   const perNode = [...found].filter(([node]) => node !== "");
   return {
     files: found.get("") ?? 0,

@@ -31,9 +31,14 @@ export interface BenchTarget {
   /** True if the bytes of a put may be overwritten once it has succeeded. The library may still be sending them to a replica. */
   readonly releasesContents?: boolean;
   /**
-   * Passes all files under a directory to `each`, or only those that one node holds. Resolves with false if some may be missing.
+   * Passes all files under a directory to `each`, or only those that one node should hold. Resolves with false if some may be
+   * missing.
    */
   list(directory: Path, node: string | null, each: (path: Path, version: number) => void): Promise<boolean>;
+  /** Asks a DataNode how many of its files it holds in their current version. Null if it does not say, or after `stopped`. */
+  countHeld?(node: string, stopped: () => boolean): Promise<number | null>;
+  /** Permanently deletes the removed files under a directory. Resolves with the reason why some may remain, or with "". */
+  emptyTrash?(directory: Path): Promise<string>;
   describe(): Promise<ClusterDescription | S3Description>;
 }
 

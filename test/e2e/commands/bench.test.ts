@@ -88,12 +88,21 @@ test("the trace has a line per operation, and the report shows its conditions", 
   expect(stdout.toString()).toContain("N=3 W=2 R=2");
 });
 
-test("--cleanup leaves no file behind", async () => {
-  const { directory } = await bench("--mix", "balanced", "--cleanup");
+test("--cleanup leaves no file behind, not even in the trash, and keeps the trash of others", async () => {
+  const other = `${(await bench("--files", "1", "--count", "1")).directory}/f0000000`;
+  await cluster.ok(["rm", other]);
+  const { directory } = await bench("--operations", "put=3,get,rm", "--cleanup");
+  expect(await cluster.rows(["trash"])).toMatchObject([{ path: other }]);
+  expect(await cluster.rows(["status"])).toMatchObject([{ storeLevel: 0 }]);
   expect((await cluster.run(["ls", directory])).exit).toBe(3);
 });
 
 describe("several processes", () => {
+  test("share --count", async () => {
+    const rows = await cluster.rows<BenchResult>(["bench", "--only", "put", "--procs", "2", "--count", "51"]);
+    expect(rows).toMatchObject([{ count: 51, operations: { put: { count: 51, errors: 0 } } }]);
+  });
+
   test("measure together, and all their answers are judged", async () => {
     using dir = scratch();
     const [history, histogram] = [join(dir.path, "history"), join(dir.path, "run.hlog")];

@@ -104,6 +104,36 @@ describe("what is measured", () => {
   });
 });
 
+describe("--count", () => {
+  for (const flags of [{}, { warmUp: "15ms" }, { rate: "300" }, { rate: "300", warmUp: "15ms" }]) {
+    test(`measures exactly that many operations, and then ends (${JSON.stringify(flags)})`, async () => {
+      const { operations, durationSec } = await setUp().run({ ...flags, count: "37", files: "5" });
+      expect(operations.put.count + operations.get.count).toBe(37);
+      expect(durationSec).toBeLessThan(0.13);
+    });
+  }
+
+  test("counts failed operations, so that a run against a broken cluster ends", async () => {
+    const { run, target } = setUp();
+    target.fault = () => new QdfsError("QUORUM_UNAVAILABLE", "planted");
+    expect((await run({ only: "put", count: "20" })).operations.put.errors).toBe(20);
+  });
+
+  test("is cut short by --duration, and the report says so", async () => {
+    const result = await setUp().run({ only: "put", clients: "1", count: "500", duration: "10ms" });
+    expect(reportOf(result)).toContain("the run ended after 10 of 500 operations");
+  });
+
+  test("is suggested for a number after --operations", () => {
+    expect(() => planOf({ operations: "1000" })).toThrow("--count 1000");
+  });
+});
+
+test("the tables of the report fit 80 columns", async () => {
+  const lines = reportOf(await setUp().run({ duration: "500ms", files: "5" }));
+  expect(Math.max(...lines.slice(lines.indexOf("")).map(({ length }) => length))).toBeLessThanOrEqual(80);
+});
+
 describe("failures", () => {
   test("are counted by kind and code, with unknown outcomes listed separately, and pause the slot", async () => {
     const { run, target } = setUp();

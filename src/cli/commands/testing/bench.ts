@@ -25,9 +25,14 @@ export class BenchCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Benchmarks the cluster with one of four workloads: read-heavy (90 gets to 10 puts), write-heavy (10 to 90), balanced (50
-      to 50), or state-query. A state-query client lists all files, then the files of each node, and reports how many it found.
+      to 50), or state-query. A state-query client lists all files, then the files that are assigned to each DataNode. After the
+      run, each DataNode is asked how many of them it holds.
+
       Gets and puts choose among the run's own files, in a new directory under /bench that stays unless --cleanup is given.
       Mixes with gets or listings write the files first; this is not measured.
+
+      The run lasts for --duration, or until --count operations have ended, including those that were refused or failed. With
+      --count, --duration is the time limit (default: ${PLAN_DEFAULTS.durationWithCount}).
 
       --operations replaces the mix. It lists operation types, each with its weight (default: 1), as in get=6,put=3,rm. The
       types are put, get, ls, rm, create, replace and restore. create is a put that requires the file to be absent
@@ -86,6 +91,7 @@ export class BenchCommand extends ClientCommand {
         "$0 bench --only put --clients 1 --in-flight 256 --size 4KiB --files 100000 --warm-up 5s --until-stable",
       ],
       ["Load from four client processes", "$0 bench --mix balanced --procs 4 --clients 16 --in-flight 4"],
+      ["Exactly 1,000 operations", "$0 bench --mix write-heavy --count 1000 --cleanup"],
       ["Many clients write one file", "$0 bench --only put --clients 64 --files 1"],
       ["Latency at a fixed load", "$0 bench --mix balanced --rate 2000"],
       ["Realistic file sizes, a few popular files", "$0 bench --mix read-heavy --keys zipfian --size mixed --files 200"],
@@ -137,6 +143,7 @@ export class BenchCommand extends ClientCommand {
   readonly duration = Option.String("--duration", {
     description: `TIME how long to measure, as in 10s or 5m (default: ${PLAN_DEFAULTS.duration}); with --until-stable the maximum (default: ${PLAN_DEFAULTS.durationUntilStable})`,
   });
+  readonly count = Option.String("--count", { description: "K end after this many operations over all clients" });
   readonly untilStable = Option.Boolean("--until-stable", false, { description: "end as soon as the throughput is stable" });
   readonly size = Option.String("--size", {
     description: `SIZE file size: 4KiB, 4KiB-64KiB or mixed (default: ${PLAN_DEFAULTS.size})`,
@@ -159,7 +166,7 @@ export class BenchCommand extends ClientCommand {
   });
   readonly html = Option.String("--html", { description: "FILE write an HTML report with plots to this file" });
   readonly check = Option.Boolean("--check", false, { description: "check whether the responses are linearizable" });
-  readonly cleanup = Option.Boolean("--cleanup", false, { description: "delete the files afterwards" });
+  readonly cleanup = Option.Boolean("--cleanup", false, { description: "delete the files afterwards, also from the trash" });
   readonly compare = Option.Boolean("--compare", false, { description: "measure nothing; compare the results in files A and B" });
   readonly a = Option.String({ name: "A", required: false });
   readonly b = Option.String({ name: "B", required: false });
@@ -215,7 +222,7 @@ export class BenchCommand extends ClientCommand {
 
   async #checkS3(s3: string, output: Output): Promise<Exit> {
     const { mix, only, operations, procs, keys, rate, trace, histogram, html, history } = this;
-    const pacing = { "in-flight": this.inFlight, "warm-up": this.warmUp, "until-stable": this.untilStable };
+    const pacing = { count: this.count, "in-flight": this.inFlight, "warm-up": this.warmUp, "until-stable": this.untilStable };
     const unused = {
       mix,
       only,

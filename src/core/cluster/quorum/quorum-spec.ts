@@ -120,3 +120,10 @@ export function formatQuorum(quorum: QuorumSpec): string {
   const numbers = `n=${quorum.n},w=${quorum.w},r=${quorum.r}`;
   return quorum.name === "custom" ? numbers : `${quorum.name} (${numbers})`;
 }
+
+/** The name to show for a quorum. One that was given as numbers gets the name that stands for those numbers, if there is one. */
+export function quorumName({ n, w, r, name }: QuorumSpec): string {
+  if (name !== "custom") return name;
+  const [found = name] = [...NAMED].find(([known, sizes]) => known !== ADAPTIVE && sizes(n).w === w && sizes(n).r === r) ?? [];
+  return found;
+}

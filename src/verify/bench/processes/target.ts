@@ -2,7 +2,8 @@
 
 import type { Client } from "../../../client/connect.ts";
 import type { PutOptions } from "../../../client/types.ts";
-import { nodeName } from "../../../core/base/ids.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { nodeName, type Path } from "../../../core/base/ids.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import type { Precondition } from "../../check/history.ts";
 import type { BenchTarget } from "../target.ts";
@@ -21,6 +22,7 @@ export function benchTargetOf(client: Client): BenchTarget {
       for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
       return listing.incomplete === "";
     },
+    emptyTrash: (directory) => emptyTrash(client, directory),
     // Uses the map, not the SuperNode's status, so that a bench of puts and gets works without the SuperNode.
     describe: async () => {
       const { policy, nodes } = client.map;
@@ -32,6 +34,20 @@ export function benchTargetOf(client: Client): BenchTarget {
       };
     },
   };
+}
+
+/** Uses a purge, because a removal that bypasses the trash would raise the store level, and miss files that the run removed. */
+async function emptyTrash(client: Client, directory: Path): Promise<string> {
+  try {
+    const { skipped, absent, causes, failures, movingPartitions } = await client.purge(directory, { trash: true });
+    if (skipped.length > 0) return "their bucket has versioning or --keep";
+    if (absent.length > 0) return `${absent.map(({ node }) => node).join(", ")} did not take part`;
+    if (movingPartitions > 0) return "partitions are moving between DataNodes";
+    return failures > 0 ? causes.join("; ") : "";
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return codeOf(error) === "ACCESS_DENIED" ? "only an administrator may empty it" : messageOf(error);
+  }
 }
 
 function conditionOf(precondition: Precondition): PutOptions {
