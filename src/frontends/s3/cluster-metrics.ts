@@ -17,10 +17,15 @@ import { S3Error } from "../s3-protocol/s3-error.ts";
 /** With public metrics anybody may ask, so the servers are asked at most once in this time. */
 const CACHED_MS = 1_000;
 
-const OF_CLUSTER: readonly string[] = ["/minio/v2/metrics/cluster", "/minio/prometheus/metrics"];
+const OF_CLUSTER: readonly string[] = [
+  "/minio/v2/metrics/cluster",
+  "/minio/prometheus/metrics",
+  "/minio/metrics/v3",
+  "/minio/metrics/v3/cluster",
+];
 const OF_GATEWAY = "/minio/v2/metrics/node";
 /** MinIO's other groups of metrics, for which `mc admin prometheus generate` also writes jobs. */
-const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|$))/;
+const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3\/)/;
 
 export interface MetricsAccess {
   /** Everybody may read the metrics. */
@@ -49,7 +54,8 @@ const REFUSED: TextAnswer = {
     "In a secure cluster, mc needs a manager of users, or a key from `qdfs key create --signature-v2`, for that.",
 };
 
-const NOT_SERVED: TextAnswer = { status: 404, text: "qdfs serves all its metrics at /minio/v2/metrics/cluster." };
+/** A valid page without samples. Prometheus then reports no failed target, and counts no metric in two jobs. */
+const EMPTY_GROUP: TextAnswer = { status: 200, text: "# qdfs serves all its metrics at /minio/v2/metrics/cluster." };
 
 const UNAVAILABLE: TextAnswer = { status: 503, text: "The first gateway of this port does not answer." };
 
@@ -70,15 +76,16 @@ export class ClusterMetrics {
     const path = typed.replace(/\/$/, "");
     if (query.includes("Signature=")) return undefined;
     const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
-    if (path === OF_GATEWAY || OF_CLUSTER.includes(path)) return this.#answer(path, bearer, arrival);
-    // Without a bearer token, this may be a read from a public bucket called minio.
-    return bearer !== undefined && OTHERS.test(path) ? Promise.resolve(NOT_SERVED) : undefined;
+    // Without a bearer token or public metrics, this may be a read from a public bucket called minio.
+    const isOtherGroup = OTHERS.test(path) && (bearer !== undefined || this.#parts.isPublic);
+    return path === OF_GATEWAY || OF_CLUSTER.includes(path) || isOtherGroup ? this.#answer(path, bearer, arrival) : undefined;
   }
 
   async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
     const { isPublic } = this.#parts;
     if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
-    return path === OF_GATEWAY ? await this.ofGateway() : { status: 200, text: (await this.#ofCluster()).trimEnd() };
+    if (path === OF_GATEWAY) return await this.ofGateway();
+    return OF_CLUSTER.includes(path) ? { status: 200, text: (await this.#ofCluster()).trimEnd() } : EMPTY_GROUP;
   }
 
   /** The metrics of the gateways on this port. The caller has checked who asks. */

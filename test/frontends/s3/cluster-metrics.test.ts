@@ -32,11 +32,15 @@ test("the metrics need a token that was signed with a secret key", async () => {
     expect([bearer, (await scrape(s3, bearer)).status]).toEqual([bearer, 403]);
 });
 
-test("a scrape of MinIO's other groups of metrics is told the right URL", async () => {
-  await using s3 = await ServedS3.start();
-  for (const path of ["v2/metrics/bucket", "v2/metrics/resource", "metrics/v3", "metrics/v3/system"]) {
-    const answer = await fetch(`${s3.gateway.endpoint}/minio/${path}`, { headers: { authorization: "Bearer token" } });
-    expect([answer.status, await answer.text()]).toEqual([404, expect.stringContaining("/minio/v2/metrics/cluster")]);
+test("every job of `mc admin prometheus generate` can be scraped, and only with the token", async () => {
+  await using s3 = await ServedS3.start({ metricsAccess: { token: "right" } });
+  const get = (path, token) => fetch(`${s3.gateway.endpoint}/minio/${path}`, { headers: { authorization: `Bearer ${token}` } });
+  for (const path of ["metrics/v3", "metrics/v3/cluster"])
+    expect(await (await get(path, "right")).text()).toContain("qdfs_cluster_ok");
+  for (const path of ["v2/metrics/bucket", "v2/metrics/resource", "metrics/v3/system"]) {
+    const answer = await get(path, "right");
+    expect([answer.status, await answer.text()]).toEqual([200, expect.stringMatching(/^# .*\/minio\/v2\/metrics\/cluster/)]);
+    expect((await get(path, "wrong")).status).toBe(403);
   }
 });
 
