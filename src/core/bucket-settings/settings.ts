@@ -122,6 +122,8 @@ export interface BucketSettings {
   readonly importedFrom?: string;
   /** A move has left objects out (left-out.ts). "fetched": none of them remains to be fetched. */
   readonly leftOut?: "pending" | "fetched";
+  /** When the last left-out object had been fetched. */
+  readonly fetchedAtMs?: number;
   /** The address of the bucket that a mirror copies into this one. Gateways refuse writes, and no current object expires. */
   readonly copyOf?: string;
   /** How long the DataNodes keep what is deleted or overwritten. That of a mirror stays when the mirror ends. */
@@ -233,6 +235,7 @@ const Stored = v.looseObject({
   encryption: maybe(v.looseObject({ hasBucketKey: v.boolean() })),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
   leftOut: maybe(v.picklist(["pending", "fetched"])),
+  fetchedAtMs: maybe(v.number()),
   hasImportedIds: maybe(v.literal(true)),
   importedFrom: maybe(v.string()),
   copyOf: maybe(v.string()),

@@ -5,6 +5,7 @@ import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { webhookRefusals } from "../../../src/frontends/s3/webhooks/refusals.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
@@ -71,6 +72,7 @@ const BUCKETS: Readonly<Record<string, readonly Rule[]>> = {
   ],
   reads: [{ suffix: ".jpg", events: ["s3:ObjectAccessed:*"] }],
   kept: [{}],
+  moved: [{}],
   away: [{}, { arn: "arn:minio:sqs::other-one:webhook" }],
   refused: [{}],
   picky: [{}],
@@ -99,6 +101,20 @@ test("a webhook is notified of the successful reads that its rule matches", asyn
   const events = receiver.records.map((record) => `${record.eventName} ${record.s3.object.key}`);
   expect(events.sort()).toEqual(["ObjectAccessed:Get a.jpg", "ObjectAccessed:Head a.jpg"]);
   expect(receiver.records[0]?.userIdentity).not.toEqual({ principalId: "anna" });
+});
+
+test("an object that is fetched after a move is not announced, but one that is restored later is", async () => {
+  const buckets = new Buckets(s3.client, realRuntime("warn"));
+  const putOld = (key) => s3.client.put(`/moved/${key}`, Buffer.from("old"), { originalAtMs: 1_000_000 });
+  await s3.client.requireFeature("leftOutObjects", "it works");
+  await buckets.changeEverywhere("moved", () => ({ leftOut: "pending" }), "");
+  await putOld("fetched");
+  await s3.send("DELETE", "/moved/fetched");
+  await until(() => receiver.events.includes("Delete fetched"));
+  await buckets.changeEverywhere("moved", () => ({ leftOut: "fetched", fetchedAtMs: Date.now() - 60_000 }), "");
+  await putOld("restored");
+  await seen(2);
+  expect(receiver.events).toEqual(["Delete fetched", "Put restored"]);
 });
 
 test("`mc admin info` gets the ARNs of the webhooks", async () => {

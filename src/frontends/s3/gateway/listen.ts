@@ -17,7 +17,7 @@ import { USER_RECHECK_MS } from "../../iam/known-users.ts";
 import { permissionFor } from "../../iam/needs.ts";
 import { asS3Error, invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { minioRecordOf } from "../webhooks/minio-record.ts";
-import { eventNameOf, type ObjectChange, storedVersionOf } from "../webhooks/notification.ts";
+import { eventNameOf, isFetchedFromMinio, type ObjectChange, storedVersionOf } from "../webhooks/notification.ts";
 import type { Call, S3Response } from "./call.ts";
 import type { Listener, Read } from "./listeners.ts";
 
@@ -123,6 +123,7 @@ async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): 
   const key = happened.path.slice(bucket.length + 2);
   if (!isAboutKey(filter, key)) return undefined;
   const stored: FileVersion | undefined = happened.kind === "read" ? happened.stored : await storedVersionOf(call, happened);
+  if (happened.kind !== "read" && isFetchedFromMinio(stored, await call.buckets.settings(bucket))) return undefined;
   const need = permissionFor("GetObject", { bucket, key, versionId: happened.kind === "read" ? happened.versionId : undefined });
   const mayRead = stored !== undefined && (await (await call.currentAuthorizer()).allowsFor(stored, need));
   if (happened.kind === "read" && !mayRead) return undefined;

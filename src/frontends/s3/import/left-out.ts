@@ -55,7 +55,11 @@ export async function fetchLeftOut(parts: FetchParts): Promise<FetchCounts> {
   const say = (text: string): void => parts.output.notice(text);
   const counts = await (mayWrite ? new Windows(client, runtime, buckets).rewriting(bucket, by, say, run) : run());
   if (!dryRun && report.failed === failedBefore)
-    await buckets.change(bucket, ({ leftOut }) => ({ leftOut: leftOut && "fetched" }), by);
+    await buckets.change(
+      bucket,
+      ({ leftOut }) => (leftOut === "pending" ? { leftOut: "fetched", fetchedAtMs: client.timeMs() } : {}),
+      by,
+    );
   return counts;
 }
 

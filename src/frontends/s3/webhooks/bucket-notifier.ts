@@ -19,7 +19,7 @@ import { storedVersions } from "../../buckets/versions.ts";
 import type { EventSources } from "./event-sources.ts";
 import type { WebhookFormats } from "./formats.ts";
 import { InOrder } from "./in-order.ts";
-import { eventNameOf, storedVersionOf } from "./notification.ts";
+import { eventNameOf, isFetchedFromMinio, storedVersionOf } from "./notification.ts";
 import { RefusedObjects, type RetryPorts } from "./refused.ts";
 import type { Webhook } from "./webhook.ts";
 
@@ -185,10 +185,12 @@ export class BucketNotifier {
   async #send(key: string, watched: WatchedVersion, stored: () => Promise<FileVersion | undefined>): Promise<number | undefined> {
     const { buckets, webhook, formats } = this.#parts;
     const bucket = this.#bucket;
-    const { notifications, versioned = [] } = (await buckets.settings(bucket)) ?? {};
+    const settings = await buckets.settings(bucket);
+    const { notifications, versioned = [] } = settings ?? {};
     const rules = rulesFor(webhook.name, notifications).filter((rule) => isAboutKey(rule, key));
     if (rules.length === 0) return undefined;
     const change = { bucket, key, watched, stored: await stored(), versioned };
+    if (isFetchedFromMinio(change.stored, settings)) return undefined;
     const eventName = eventNameOf(change);
     const rule = rules.find((one) => isAboutEvent(one, eventName));
     const source = change.stored && this.#parts.sources?.of(change.stored.operation.random);

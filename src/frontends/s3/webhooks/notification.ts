@@ -1,6 +1,7 @@
 /** The events that webhooks and listeners are told of. aws-record.ts and minio-record.ts format them. */
 
 import type { FileVersion, WatchedVersion } from "../../../client/types.ts";
+import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
 import { hasBegun, keptVersions, type WithClient } from "../../buckets/versions.ts";
 import { contentTypeOf, MADE_BY, PARTS } from "../../s3-protocol/attributes.ts";
@@ -41,6 +42,21 @@ export async function storedVersionOf(
 ): Promise<FileVersion | undefined> {
   const [found] = await keptVersions(store, path, { below: version + 1, limit: 1 });
   return found?.version === version && found.writtenAtMs === writtenAtMs ? found : undefined;
+}
+
+/** The clocks of the fetching command and of the DataNodes may differ by this much. */
+const CLOCK_TOLERANCE_MS = 10_000;
+
+/**
+ * Whether the version arrived with its original time while left-out objects were still to be fetched. MinIO has already announced
+ * such a version when it was written.
+ */
+export function isFetchedFromMinio(
+  stored: (FileVersion & { readonly receivedAtMs?: number }) | undefined,
+  settings: BucketSettings | undefined,
+): boolean {
+  if (!stored?.receivedAtMs || settings?.leftOut === undefined) return false;
+  return settings.leftOut === "pending" || stored.receivedAtMs <= (settings.fetchedAtMs ?? 0) + CLOCK_TOLERANCE_MS;
 }
 
 /** As in `ObjectCreated:Put`. */
