@@ -19,23 +19,25 @@ import { ownHosts } from "../adapters/transport/own-hosts.ts";
 import type { AuditOptions } from "../core/access/audit-log.ts";
 import { countKeyOf } from "../core/access/signed-count.ts";
 import { tokenIn } from "../core/access/token.ts";
+import { ignoreFailure } from "../core/base/errors.ts";
 import { nodeName } from "../core/base/ids.ts";
 import { formatAddress, parseAddress } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
 import { FORMAT_LEVEL } from "../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../core/cluster/levels/store-level.ts";
 import { firstSets } from "../core/cluster/map/snapshot.ts";
+import { displacedNodes } from "../core/cluster/membership/displaced.ts";
 import { withClusterTime } from "../core/cluster/time/running-time.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { DATANODE_RESERVE_BYTES, DRAIN_MS } from "../core/limits.ts";
 import type { Runtime } from "../core/ports.ts";
-import type { JoinRequest, Launch } from "../core/wire/messages.ts";
+import type { ClusterMap, JoinRequest, Launch } from "../core/wire/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
 import { withOperatorAdvice } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
 import { reachableHost, requireReachableHost } from "./membership/own-address.ts";
-import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
+import { knownSuperNodes, retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";
 import { beginIncarnation } from "./replica/witness.ts";
 import { keysOf, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
@@ -57,6 +59,8 @@ export interface DataNodeOptions {
   readonly supernodes: readonly string[];
   /** Whether `supernodes` is only a default, and not the operator's choice. Stored addresses then take precedence. */
   readonly isGuess?: boolean;
+  /** The ID of the only cluster that a new DataNode may join. By default, it joins the one that answers. */
+  readonly onlyCluster?: string | undefined;
   readonly zone: string;
   /** Identifies the machine, so that replicas are placed on different ones. Default: the id of this machine. */
   readonly hostId?: string | undefined;
@@ -85,6 +89,9 @@ export interface DataNodeOptions {
 
 export interface ServedDataNode {
   readonly id: string;
+  readonly clusterId: string;
+  /** Whether this start has made it a member. */
+  readonly isNew: boolean;
   /** The gRPC and HTTP addresses on which the DataNode listens. */
   readonly grpc: string;
   readonly http: string;
@@ -105,6 +112,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     if (options.existing) requireIdentity(options.dataDir);
     const dataDir = openDataDir(options.dataDir, "datanode", runtime.random, options.keyFiles);
     undo.push(() => dataDir.close());
+    const isNew = dataDir.identity.clusterId === "";
     const { key, setAsideLog } = dataDir;
     if (setAsideLog !== undefined)
       runtime.log.warn(
@@ -151,12 +159,18 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const at = (listening: string): string => formatAddress(reachable, parseAddress(listening).port);
     const addresses = { grpc: options.advertise ?? at(grpcAddress), http: options.advertiseHttp ?? at(http.address) };
     const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs: incarnations };
+    const before = store.diskState.map ?? (await mapBeforeJoin(runtime, supernodes));
     const admission = await admit(runtime, supernodes, {
       request: joined,
       store,
       admitted: (reply) => dataDir.joinCluster(reply.map.clusterId, reply.number),
       onFatal: (error) => late.end(error),
     });
+    for (const { number, grpc: address } of before === undefined ? [] : displacedNodes(before, admission))
+      if (address === joined.grpc)
+        runtime.log.warn(
+          `${address} was the address of ${nodeName(number)}, but ${dataDir.path} does not hold its data, so this DataNode is ${nodeName(dataDir.identity.node)}. If ${nodeName(number)} still has its directory, start it with that as --data, and with another --port`,
+        );
     if (admission.weightsBySize && options.weight !== 1)
       runtime.log.warn(
         "--weight has no effect, because the weights of this cluster follow the disk sizes. See `qdfs help weights`",
@@ -203,6 +217,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     node.start();
     return {
       id: nodeName(dataDir.identity.node),
+      clusterId: admission.clusterId,
+      isNew,
       grpc: grpcAddress,
       http: http.address,
       dataDir: dataDir.path,
@@ -224,6 +240,12 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
   }
 }
 
+/** Waits for a SuperNode's map. Returns undefined after a refusal, which the join will report. */
+async function mapBeforeJoin(runtime: Runtime, supernodes: SuperNodes): Promise<ClusterMap | undefined> {
+  const reply = await retryUntilAnswered(runtime, () => supernodes.call((supernode) => supernode.getMap())).catch(ignoreFailure);
+  return reply?.map;
+}
+
 /** Builds the request to join from the options and the disk's state. */
 function joinRequestOf(
   options: DataNodeOptions,
@@ -234,7 +256,7 @@ function joinRequestOf(
   const { zone, weight, hostId = ownHostId() } = options;
   const { map, followed } = store.diskState;
   return {
-    clusterId,
+    clusterId: clusterId || (options.onlyCluster ?? ""),
     number,
     diskId,
     zone,

@@ -10,6 +10,7 @@ import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess }
 import type { DetailsOf } from "../core/base/error-details.ts";
 import { codeOf, QdfsError } from "../core/base/errors.ts";
 import type { Path } from "../core/base/ids.ts";
+import { isId } from "../core/cluster/map/lineage.ts";
 import type { Caller, Handlers, Log } from "../core/ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
 import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/messages.ts";
@@ -39,6 +40,8 @@ export type SuperNodeCalls = Handlers<ServedCall> & {
 const CALLERS_MAX = 1_000;
 /** How many SuperNode incarnations are remembered from the maps that callers report. */
 const REPORTED_MAX = 100;
+/** How many other clusters are logged when their DataNodes call. */
+const OTHER_CLUSTERS_MAX = 16;
 
 /** Wrappers that check a request or filter its answer. `pass` hands the call on to the SuperNode. */
 type Filters = {
@@ -80,6 +83,8 @@ export class SuperNodeFront {
   readonly callers = new Set<string>();
   /** The highest map version that DataNodes reported, by the incarnation of the SuperNode that they follow. */
   readonly reported = new Map<string, number>();
+
+  readonly #otherClusters = new Set<string>();
 
   /** The remembered answers by ticket (idempotency key), for each kind of call that has received a ticket. */
   readonly #tickets: { [Name in ServedCall]?: Tickets<AnswerOf<Name>> } = {};
@@ -180,11 +185,13 @@ export class SuperNodeFront {
       return reply;
     },
     join: (request, _, pass) => {
+      this.#warnIfForeign(request.clusterId);
       if (this.#superNode === undefined && this.callers.size < CALLERS_MAX) this.callers.add(request.grpc);
       this.#note(request.life, request.mapVersion);
       return pass();
     },
     heartbeat: async (request, { grant }, pass) => {
+      this.#warnIfForeign(request.clusterId);
       this.#note(request.life, request.mapVersion);
       const reply = await pass();
       if (request.audit && grant) this.#audit?.anchor(grant.name, request.audit);
@@ -220,6 +227,18 @@ export class SuperNodeFront {
       return reply;
     },
   };
+
+  /** DataNodes of another cluster usually call because this SuperNode was started with the wrong directory. */
+  #warnIfForeign(clusterId: string): void {
+    const own = this.#superNode?.map.clusterId;
+    if (own === undefined || clusterId === own || clusterId === "" || !isId(clusterId)) return;
+    if (this.#otherClusters.has(clusterId) || this.#otherClusters.size >= OTHER_CLUSTERS_MAX) return;
+    this.#otherClusters.add(clusterId);
+    this.#log.warn(
+      "a DataNode of another cluster looks for its SuperNode at this address, and is refused. If you meant to run that cluster, restart with its data directory",
+      { own, other: clusterId },
+    );
+  }
 
   #note(incarnation = "", version = 0): void {
     if (this.#superNode !== undefined || (this.reported.size >= REPORTED_MAX && !this.reported.has(incarnation))) return;

@@ -110,6 +110,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
 export interface ServedSuperNode {
   readonly id: string;
   readonly clusterId: string;
+  /** Whether the directory held no cluster before this start. */
+  readonly isNew: boolean;
   readonly grpc: string;
   readonly http: string;
   readonly dataDir: string;
@@ -374,6 +376,7 @@ async function startServing({ runtime }: SuperNodeOptions, parts: Assembled): Pr
   return {
     id: superNode.name,
     clusterId,
+    isNew: parts.stored === undefined,
     grpc: address,
     http: http.address,
     dataDir: dataDir.path,

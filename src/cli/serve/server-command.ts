@@ -19,6 +19,7 @@ import { memoryOption } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { awaitHosts, awaitMount, hasRunIn } from "./late-boot.ts";
+import { withPortOwner } from "./other-servers.ts";
 import { ServedPage } from "./served-page.ts";
 import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
 import { serveUntilStopped } from "./serving.ts";
@@ -32,6 +33,8 @@ export const NODES_MAX = 1_000;
 
 interface Server {
   readonly id: string;
+  readonly clusterId: string;
+  readonly isNew: boolean;
   readonly grpc: string;
   readonly http: string;
   drain(): Promise<void>;
@@ -78,6 +81,8 @@ export abstract class ServerCommand extends ServiceCommand {
   readonly listed = Option.Boolean("--listed", false, { hidden: true });
   /** `qdfs up` and `qdfs server DIR` set this to the number of their DataNodes, if they restart servers that exit. */
   readonly supervisedNodes = Option.String("--supervised-nodes", { hidden: true });
+  /** `qdfs up` and `qdfs server DIR` set this to their data directory. */
+  readonly storeData = Option.String("--store-data", { hidden: true });
   /** `qdfs server` sets these if its settings name a second data directory. */
   readonly servedData = Option.String("--served-data", { hidden: true });
   readonly unservedData = Option.String("--unserved-data", { hidden: true });
@@ -86,8 +91,15 @@ export abstract class ServerCommand extends ServiceCommand {
   /** How this server was started. The doctor chooses the commands that it suggests by this. @throws QdfsError BAD_USAGE */
   protected launch(): Launch {
     const supervisedNodes = parseCount(this.supervisedNodes ?? "0", "--supervised-nodes", 0, NODES_MAX);
-    const { servedData = "", unservedData = "" } = this;
-    return { listed: this.listed, unit: process.env.QDFS_SYSTEMD_UNIT ?? "", supervisedNodes, servedData, unservedData };
+    const { servedData = "", unservedData = "", storeData = "" } = this;
+    return {
+      listed: this.listed,
+      unit: process.env.QDFS_SYSTEMD_UNIT ?? "",
+      supervisedNodes,
+      servedData,
+      unservedData,
+      storeData,
+    };
   }
 
   /** @throws QdfsError BAD_USAGE */
@@ -124,6 +136,12 @@ export abstract class ServerCommand extends ServiceCommand {
     await requireFree(host, httpPort, "HTTP port");
   }
 
+  /** Throws the error of a failed start. If a port is in use, the error says by which server. */
+  protected async failStart(runtime: Runtime, error: unknown): Promise<never> {
+    if (!(error instanceof QdfsError) || error.code !== "ADDRESS_IN_USE") throw error;
+    throw await withPortOwner(runtime, error);
+  }
+
   /** Creates the handler that serves the web console on this server's HTTP port. */
   protected async pageFor({ host, advertise, advertiseHttp }: Listening, runtime: Runtime): Promise<ServedPage["answer"]> {
     const names = [advertise, advertiseHttp].flatMap((address) => (address === undefined ? [] : [parseAddress(address).host]));
@@ -140,22 +158,38 @@ export abstract class ServerCommand extends ServiceCommand {
     next: string,
     founded?: Founded,
   ): Promise<Exit> {
-    const { id, grpc, http } = server;
+    const { id, grpc, http, clusterId, isNew } = server;
     const { admin, join, recoveryKey } = founded ?? {};
-    const ready: Ready = { event: "ready", role, id, grpc, http, pid: process.pid, dataDir, admin, join, recoveryKey };
+    const ready: Ready = {
+      event: "ready",
+      role,
+      id,
+      grpc,
+      http,
+      pid: process.pid,
+      dataDir,
+      clusterId,
+      isNew,
+      admin,
+      join,
+      recoveryKey,
+    };
     this.noteHealth(output, http, READY_ROUTE);
     const serving = serveUntilStopped(output, ready, formatReady(ready, next), async () => {
       await this.#page?.close();
       await server.drain();
     });
-    return await Promise.race([serving, failOnceUnmounted(dataDir)]);
+    return await Promise.race([serving, failOnceGone(dataDir)]);
   }
 }
 
-/** The server then ends without draining, which would write into the mount point. @throws QdfsError DATA_DIR_UNUSABLE */
-async function failOnceUnmounted(path: string): Promise<never> {
+/** The server then ends without draining, which would write to a path that is no longer its own. @throws QdfsError DATA_DIR_UNUSABLE */
+async function failOnceGone(path: string): Promise<never> {
   const isUnmounted = (await import("../../adapters/storage/files/same-disk.ts")).watchDisk(path);
-  while (!isUnmounted()) await Bun.sleep(DISK_WATCH_MS);
+  const { directoryRemoved, watchRemoval } = await import("../../adapters/storage/files/removed-directory.ts");
+  const isRemoved = watchRemoval(path);
+  while (!isUnmounted() && !isRemoved()) await Bun.sleep(DISK_WATCH_MS);
+  if (!isUnmounted()) throw directoryRemoved(path);
   throw new QdfsError("DATA_DIR_UNUSABLE", `the disk of ${path} was unmounted`, { path });
 }
 

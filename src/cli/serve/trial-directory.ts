@@ -2,12 +2,15 @@
  * The data directory of a SuperNode or DataNode that is started without --data. Only a trial on loopback has one. Anywhere else,
  * a forgotten flag would start an empty server in place of the real one.
  */
-import { join, resolve } from "node:path";
+
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { addressesIn, tokenIn } from "../../core/access/token.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { isLoopback, parseAddress } from "../../core/base/units.ts";
 import type { Environment } from "../../host/local/small-file.ts";
-import { DATA_DEFAULT } from "../../host/supervisor/up-directory.ts";
+import { DATA_DEFAULT, SUPER } from "../../host/supervisor/up-directory.ts";
+import { DEFAULTS } from "../flags/defaults.ts";
 
 export type ServerRole = "supernode" | "datanode";
 
@@ -32,6 +35,19 @@ export function trialDirectory(start: ServerStart, env: Environment = process.en
   throw new QdfsError("BAD_USAGE", `--data DIR is required ${reason}`, {
     hint: `name the directory in which this server keeps its data. Only a trial on 127.0.0.1 defaults to ./${trialDirectoryName(start.role, "PORT")}`,
   });
+}
+
+/** A trial and `qdfs up` have the same default directory, but are separate clusters. This is the notice for the trial. */
+export function storeBesideTrial(trialDir: string): readonly string[] {
+  const shared = dirname(trialDir);
+  if (!existsSync(join(shared, SUPER))) return [];
+  return [`${shared} also holds another cluster, which \`qdfs up\` or \`npm start\` runs. This trial does not have its files`];
+}
+
+/** Like storeBesideTrial, for `qdfs up`. */
+export function trialBesideStore(dataDir: string): readonly string[] {
+  if (!existsSync(join(dataDir, `supernode-${DEFAULTS.supernode.port}`))) return [];
+  return [`${dataDir} also holds another cluster, which \`qdfs supernode\` runs. This store does not have its files`];
 }
 
 function whyNoTrial({ host, port, peers, flags }: ServerStart, env: Environment): string | undefined {

@@ -9,6 +9,7 @@
  *
  * A second signal kills the servers and ends the process in any state.
  */
+
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { refuseMinioVolume } from "../../host/minio/move-record.ts";
@@ -31,6 +32,7 @@ import { SelfRestoringCluster } from "./self-restoring-cluster.ts";
 import { serverRuntime } from "./server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, READY_ROUTE } from "./service-command.ts";
 import type { StartedCluster } from "./startup-hooks.ts";
+import { trialBesideStore } from "./trial-directory.ts";
 import { type Front, serveFront } from "./up-front.ts";
 import type { UpOptions } from "./up-options.ts";
 import { printReady } from "./up-ready.ts";
@@ -119,7 +121,7 @@ class UpLifeCycle {
 
   #announce(): void {
     const { notices, servers, superNodeCount } = this.#options;
-    for (const notice of notices) this.#output.notice(notice);
+    for (const notice of [...notices, ...trialBesideStore(this.#dataDir)]) this.#output.notice(notice);
     const unstarted = unstartedNodes(this.#dataDir, servers.nodes);
     if (unstarted.length > 0)
       this.#output.notice(`${this.#dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);

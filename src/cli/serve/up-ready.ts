@@ -27,7 +27,9 @@ export function printReady(
   const supernode = isShown ? address : addressesIn([address]).join(",");
   const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
   const supernodes = processes.filter(({ role }) => role === "supernode").length;
+  const { clusterId, isNew } = processes[0] ?? {};
   const words = [
+    `${isNew ? "Created the new" : "Found the existing"} cluster ${clusterId} in ${dataDir}.`,
     `A cluster of ${formatMany(supernodes, "SuperNode")} and ${formatMany(processes.length - supernodes, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
     ...processes.map(
       ({ id, role, grpc, http, pid }) =>
@@ -41,6 +43,8 @@ export function printReady(
   const ready = {
     event: "ready",
     role: "cluster",
+    clusterId,
+    isNew,
     supernode,
     processes: isShown ? processes : processes.map(({ admin: _, join: __, recoveryKey: ___, ...rest }) => rest),
     s3: front && { ...accessOf(front.s3), ...(!isShown && { secretKey: undefined }) },

@@ -9,7 +9,7 @@ import { withHealth } from "../../core/cluster/health/health.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { doubtMs, NO_STEPS, withHistoryOf } from "../../core/cluster/time/steps.ts";
-import { commonLaunch } from "../../core/doctor/launch.ts";
+import { commonLaunch, isSupervised } from "../../core/doctor/launch.ts";
 import {
   answering,
   type FileObservations,
@@ -89,14 +89,19 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   );
   const wallMs = ports.runtime.clock.wallMs();
   const health = new Map<NodeNumber, NodeHealth>();
+  const isStore = answers.some((told) => typeof told !== "string" && isSupervised(told.launch));
+  const addedNodes: NodeNumber[] = [];
   for (const { number, grpc } of map.nodes) {
     const told = await ask(grpc);
-    if (typeof told !== "string" && told.health !== undefined) health.set(number, told.health);
+    if (typeof told === "string") continue;
+    if (told.health !== undefined) health.set(number, told.health);
+    if (isStore && told.launch !== undefined && !isSupervised(told.launch)) addedNodes.push(number);
   }
   // The DataNodes decide. The SuperNodes count only if no DataNode answers, as when a machine's only DataNode is down.
   const launch = launchOf(answers.slice(held.supernodes.length)) ?? launchOf(answers);
   const known = {
     map: { ...withHealth(map, health), ...(launch && { launch }) },
+    addedNodes,
     superNodes: supers,
     nodes: new Map<NodeNumber, ServerObservation>(nodes),
     status,

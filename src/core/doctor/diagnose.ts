@@ -1,6 +1,7 @@
 /** Turns observations into findings, worst first. Pure: the same observations give the same findings. */
 
 import { accessFindings } from "./access.ts";
+import { addedNodeFindings } from "./added-nodes.ts";
 import { balanceFindings } from "./balance.ts";
 import { bucketNameFindings } from "./bucket-names.ts";
 import { changeFindings } from "./changes.ts";
@@ -28,6 +29,7 @@ import { windowFindings } from "./windows.ts";
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
   const looks = [
     copyFindings,
+    addedNodeFindings,
     shardFindings,
     serverFindings,
     storageFindings,

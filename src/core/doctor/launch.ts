@@ -24,6 +24,11 @@ export function commonLaunch(launches: readonly Launch[]): Launch | undefined {
   return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }
 
+/** Whether `qdfs server` or `qdfs up` runs the server. Servers of 0.5.0 do not report `storeData`. */
+export function isSupervised(launch: Launch | null | undefined): boolean {
+  return Boolean(launch?.storeData || launch?.listed || launch?.supervisedNodes);
+}
+
 export function isListed({ launch }: ObservedMap): boolean {
   return launch?.listed ?? false;
 }

@@ -87,6 +87,8 @@ export interface Observations {
   readonly wallMs: number;
   /** The newest map that any server has, with what the DataNodes say about themselves. */
   readonly map: ObservedMap;
+  /** In a store of `qdfs server` or `qdfs up`, the answering DataNodes that were started separately. */
+  readonly addedNodes?: readonly NodeNumber[];
   readonly superNodes: readonly ServerObservation[];
   readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
   /** The gateway ports known to any SuperNode. SuperNodes report them only to admins of a secure cluster. */

@@ -1714,6 +1714,8 @@ export interface Launch {
   readonly unservedData?: string;
   /** the directory that it serves instead */
   readonly servedData?: string;
+  /** the data directory of the `qdfs up` or `qdfs server DIR` that runs this server */
+  readonly storeData?: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */

@@ -24,13 +24,15 @@ const JOIN_HEDGE_MS = 2_000;
 
 /** Sends calls to a SuperNode that answers. */
 export class SuperNodes {
-  readonly #runtime: Pick<Runtime, "clock" | "timers">;
+  readonly #runtime: Pick<Runtime, "clock" | "timers" | "log">;
   readonly #dialer: ControlDialer;
   readonly #given: readonly string[];
   /** SuperNode addresses from the newest map, or from the SuperNode itself. */
   #known: readonly string[];
   /** The open connections, by address. `close` replaces the whole map. */
   #connections = new Map<string, ControlConnection>();
+  /** The addresses at which another cluster has answered, and was logged. */
+  readonly #foreign = new Set<string>();
   #next: number;
   #peersAsked = 0;
   #hasAnswered = false;
@@ -40,7 +42,7 @@ export class SuperNodes {
    * does not silently return to its own cluster. If no SuperNode answers there, and after `know`, the known addresses come first.
    */
   constructor(
-    runtime: Pick<Runtime, "clock" | "timers">,
+    runtime: Pick<Runtime, "clock" | "timers" | "log">,
     dialer: ControlDialer,
     given: readonly string[],
     known: readonly string[],
@@ -119,12 +121,17 @@ export class SuperNodes {
     try {
       const answer = await run(connection);
       this.#hasAnswered = true;
+      this.#foreign.delete(address);
       return answer;
     } catch (error) {
       // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned unchanged,
       // unless another of several SuperNodes has already answered.
       const isGiven = this.#given.includes(address) && !(this.#hasAnswered && this.#known.length > 1);
       const moved = isForeignServer(error) && !isGiven;
+      if (moved && codeOf(error) === "WRONG_CLUSTER" && !this.#foreign.has(address)) {
+        this.#foreign.add(address);
+        this.#runtime.log.warn(`another cluster runs at ${address}. This DataNode stays in its own`, { why: messageOf(error) });
+      }
       const gone = moved || (isAway(error) && codeOf(error) !== "CLUSTER_WAITING");
       if (gone && this.#connections.get(address) === connection) {
         this.#connections.delete(address);

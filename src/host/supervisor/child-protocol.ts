@@ -9,6 +9,9 @@ export interface Ready {
   readonly http: string;
   readonly pid: number;
   readonly dataDir: string;
+  readonly clusterId?: string;
+  /** Whether the data directory belonged to no cluster before this start. */
+  readonly isNew?: boolean;
   /** The new secrets, which are only set if this start has created a secure cluster. */
   readonly admin?: string | undefined;
   readonly join?: string | undefined;

@@ -266,7 +266,13 @@ export class UpCluster {
       role,
       name,
       port,
-      args: ["--data", join(dataDir, directory), ...(restart ? [`--supervised-nodes=${nodes}`] : []), ...args],
+      args: [
+        "--data",
+        join(dataDir, directory),
+        `--store-data=${dataDir}`,
+        ...(restart ? [`--supervised-nodes=${nodes}`] : []),
+        ...args,
+      ],
       ...more,
       // A server that has served has data. If its directory is empty later, the disk is not mounted.
       laterArgs: ["--existing"],

@@ -103,9 +103,22 @@ export function unstartedNodes(dataDir: string, count: number): readonly string[
   return names.filter((name) => existsSync(join(dataDir, name)));
 }
 
+/** Returns a function that says whether a DataNode keeps its data in this directory. It stores its disk ID before it joins. */
+export async function ownNodeFilter(dataDir: string): Promise<(node: { readonly diskId: string }) => boolean> {
+  const { readIdentity } = await import("../../adapters/storage/files/identity.ts");
+  return ({ diskId }) => {
+    try {
+      return readdirSync(dataDir).some((name) => isServerDirectory(name) && readIdentity(join(dataDir, name))?.diskId === diskId);
+    } catch {
+      return true; // a server whose directory is unreadable reports that itself
+    }
+  };
+}
+
 /** Removes the data, unless a manually started server still uses part of it. */
 export async function removeUnused(output: Reporter, dataDir: string): Promise<void> {
   const { isInUse } = await import("../../adapters/storage/data-dir.ts");
+  if (!existsSync(dataDir)) return;
   const used = readdirSync(dataDir)
     .map((name) => join(dataDir, name))
     .find(isInUse);

@@ -34,6 +34,7 @@ import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts"
 import { InodeCounter } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
 import { prefetch } from "../files/prefetch.ts";
+import { directoryRemoved } from "../files/removed-directory.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
@@ -261,11 +262,20 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   freeBytes(): number {
-    return diskSpace(this.#chunks).freeBytes;
+    return this.#measure(() => diskSpace(this.#chunks).freeBytes);
   }
 
   inodes(): Inodes {
-    return this.#inodes.count();
+    return this.#measure(() => this.#inodes.count());
+  }
+
+  /** @throws QdfsError DATA_DIR_UNUSABLE */
+  #measure<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      throw systemCode(error) === "ENOENT" ? directoryRemoved(this.#chunks) : fileFailure(error, this.#chunks);
+    }
   }
 
   #pathOf(chunk: ChunkId): string {

@@ -3,6 +3,7 @@ import { addressesIn } from "../../../core/access/token.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { isZone, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
 import { NODE_WEIGHT_MAX, SCRUB_PERIOD_MS, ZONE_CHARS_MAX } from "../../../core/limits.ts";
+import type { Ready } from "../../../host/supervisor/child-protocol.ts";
 import { type Disk, DiskServers } from "../../../host/supervisor/disk-servers.ts";
 import { DEFAULT_SUPERNODE } from "../../base/base-command.ts";
 import { auditOf } from "../../flags/audit-flags.ts";
@@ -16,6 +17,7 @@ import { givenSupernode, supernodeFileOption } from "../../flags/supernode-flags
 import type { Output } from "../../output/output.ts";
 import { flagsFor } from "../../parsing/arguments.ts";
 import { stopSignal } from "../../process/signals.ts";
+import { clusterOfTrial } from "../../serve/other-servers.ts";
 import { loadFiles } from "../../serve/served-files.ts";
 import {
   formatReady,
@@ -33,12 +35,17 @@ import { trialDirectoryName } from "../../serve/trial-directory.ts";
 
 const STRIPES_SPEED_MAX = 100;
 
+type FormatMembership = (server: Pick<Ready, "isNew" | "clusterId">) => string;
+
 export class DataNodeCommand extends ServerCommand {
   static override paths = [["datanode"]];
   static override usage = Command.Usage({
     details: `
       Runs a DataNode until SIGTERM or SIGINT. It joins the cluster of its SuperNode and stays a member. If it is started again
       with the same --data, it serves even while no SuperNode is reachable.
+
+      A new DataNode without --data and --supernode is a trial. It joins a \`qdfs supernode\` on this machine, but not the
+      cluster of \`qdfs server\` or \`qdfs up\`, which would move files into the trial's directory.
 
       To join a secure cluster, it needs a token instead of an address. \`qdfs token create --node\` prints the whole command.
 
@@ -104,7 +111,11 @@ export class DataNodeCommand extends ServerCommand {
     const supernode = givenSupernode(this);
     const supernodes = parseAddresses(supernode ?? DEFAULT_SUPERNODE);
     const isGuess = supernode === undefined;
-    const next = isGuess ? "  member of its cluster" : `  member of the cluster at ${addressesIn(supernodes).join(",")}`;
+    const where = ` at ${addressesIn(supernodes).join(",")}`;
+    const next: FormatMembership = ({ isNew, clusterId }) =>
+      isNew
+        ? `  joined cluster ${clusterId}${where} as a new DataNode, with an empty directory`
+        : `  found its existing data, and is still a member of cluster ${clusterId}${isGuess ? "" : where}`;
     const weight = parseCount(this.weight, "--weight", 1, NODE_WEIGHT_MAX);
     const zone = parseZone(this.zone);
     if (this.hostId !== undefined && (this.hostId === "" || !isZone(this.hostId)))
@@ -131,7 +142,11 @@ export class DataNodeCommand extends ServerCommand {
     endWithParent(dataDir);
     if (this.held) await new Promise((resolve) => process.stdin.once("data", resolve));
     await this.awaitBoot(output, dataDir, this.existing);
-    await this.requirePorts(listening, dataDir);
+    const fail = (error: unknown): Promise<never> => this.failStart(runtime, error);
+    await this.requirePorts(listening, dataDir).catch(fail);
+    const isTrial = isGuess && this.data === undefined && !this.existing;
+    const trial = { dataDir, port: listening.port, supernode: DEFAULT_SUPERNODE };
+    const onlyCluster = isTrial ? await clusterOfTrial(runtime, trial) : undefined;
     const own = { zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = await this.pageFor(listening, runtime);
     const server = await serveDataNode({
@@ -144,11 +159,12 @@ export class DataNodeCommand extends ServerCommand {
       keyFiles,
       supernodes,
       isGuess,
+      onlyCluster,
       launch: this.launch(),
       openFiles: loadFiles,
       page,
-    });
-    return await this.serve(output, "datanode", server, dataDir, next);
+    }).catch(fail);
+    return await this.serve(output, "datanode", server, dataDir, next(server));
   }
 
   /**
@@ -180,13 +196,18 @@ export class DataNodeCommand extends ServerCommand {
   }
 
   /** Runs a DataNode for each disk until a signal. */
-  async #serveDisks(output: Output, disks: readonly Disk[], supernode: string | undefined, next: string): Promise<Exit> {
+  async #serveDisks(
+    output: Output,
+    disks: readonly Disk[],
+    supernode: string | undefined,
+    next: FormatMembership,
+  ): Promise<Exit> {
     const servers = new DiskServers({
       disks,
       supernode,
       onReady: (ready) => {
         this.noteHealth(output, ready.http, READY_ROUTE);
-        output.row(ready, formatReady(ready, next));
+        output.row(ready, formatReady(ready, next(ready)));
       },
       say: (text, server) => output.notice(text, server),
     });

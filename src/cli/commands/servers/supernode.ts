@@ -15,6 +15,7 @@ import { RECOVERY_TIMEOUT_MS } from "../../../core/limits.ts";
 import { SecurityMode } from "../../../core/wire/messages.ts";
 import { secretOfFlag } from "../../../host/local/small-file.ts";
 import { PARENT_ENV, SECRET_ENV } from "../../../host/supervisor/child-protocol.ts";
+import { ownNodeFilter } from "../../../host/supervisor/up-directory.ts";
 import { auditOf } from "../../flags/audit-flags.ts";
 import { childOptions, parseReplaceAfter } from "../../flags/child-flags.ts";
 import { DEFAULTS } from "../../flags/defaults.ts";
@@ -31,7 +32,7 @@ import { loadFiles } from "../../serve/served-files.ts";
 import { NODES_MAX, parseDataDir, portOption, ServerCommand } from "../../serve/server-command.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
 import { endWithParent } from "../../serve/serving.ts";
-import { trialDirectoryName } from "../../serve/trial-directory.ts";
+import { storeBesideTrial, trialDirectoryName } from "../../serve/trial-directory.ts";
 
 /** The hint printed when a secure cluster restarts, where an address alone is not enough to connect. */
 const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
@@ -213,9 +214,10 @@ export class SuperNodeCommand extends ServerCommand {
       import("../../../supernode/serve.ts"),
       serverRuntime(this, "supernode"),
     ]);
-    await this.requirePorts(listening, dataDir);
+    const fail = (error: unknown): Promise<never> => this.failStart(runtime, error);
+    await this.requirePorts(listening, dataDir).catch(fail);
     const isFounding = (members ?? recoverFrom) === undefined && !this.existing && !existsSync(join(dataDir, "map.db"));
-    const notices = new MembershipNotices();
+    const notices = new MembershipNotices(this.storeData === undefined ? undefined : await ownNodeFilter(this.storeData));
     const server = await serveSuperNode({
       ...listening,
       dataDir,
@@ -248,18 +250,27 @@ export class SuperNodeCommand extends ServerCommand {
       keyFiles,
       onMap: (map) => notices.update(map),
       runtime,
-    });
-    // The notices are for people, and follow the ready line. A parent process reports on its cluster itself.
-    if (!this.json && process.env[PARENT_ENV] === undefined) setImmediate(() => notices.start((text) => output.notice(text)));
+    }).catch(fail);
+    // The notices are for people, and follow the ready line. `qdfs up` passes them on.
+    if (this.storeData !== undefined || (!this.json && process.env[PARENT_ENV] === undefined))
+      setImmediate(() => notices.start((text) => output.notice(text)));
     const { founded, grpc, isSecure } = server;
+    const found = `  ${this.#outcome(server.isNew)} cluster ${server.clusterId}`;
+    if (this.data === undefined) for (const notice of storeBesideTrial(dataDir)) output.notice(notice);
     if (founded !== undefined && secretsFile !== undefined) {
       writeSecrets(secretsFile, founded);
       const words = `  its tokens and its recovery key are in ${secretsFile}. Move the recovery key to another machine`;
-      return await this.serve(output, "supernode", server, dataDir, words);
+      return await this.serve(output, "supernode", server, dataDir, `${found}\n${words}`);
     }
     const words =
       founded === undefined ? (isSecure ? SECURE_HINT : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : formatFounded(founded);
-    return await this.serve(output, "supernode", server, dataDir, words, founded);
+    return await this.serve(output, "supernode", server, dataDir, `${found}\n${words}`, founded);
+  }
+
+  #outcome(isNew: boolean): string {
+    if (this.recoverFrom !== undefined) return "recovered the existing";
+    if (!isNew) return "found the existing";
+    return this.join === undefined ? "found no data, and created the new" : "joined the existing";
   }
 
   /** @throws QdfsError BAD_USAGE */

@@ -3277,7 +3277,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.clock != null) { w.uint32(250).fork(); writeClockReport(w, m.clock); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "" };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3286,6 +3286,7 @@ function readLaunch(r: StrictReader, outer: number): Message {
       case 24: m.supervisedNodes = r.uint32(); break;
       case 34: m.unservedData = r.string(); break;
       case 42: m.servedData = r.string(); break;
+      case 50: m.storeData = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3298,6 +3299,7 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.supervisedNodes != null) w.uint32(24).uint32(m.supervisedNodes);
   if (m.unservedData != null) w.uint32(34).string(m.unservedData);
   if (m.servedData != null) w.uint32(42).string(m.servedData);
+  if (m.storeData != null) w.uint32(50).string(m.storeData);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };

@@ -9,12 +9,14 @@ import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies } from "../../../core/base/units.ts";
 import { ROOT_ACCOUNT } from "../../../core/cluster/accounts.ts";
+import { NO_ADDRESS } from "../../../core/cluster/map/map.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { accountLabel } from "../../../core/cluster/membership/machines.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import { addedNodeNotices } from "../../../core/doctor/added-nodes.ts";
+import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
 import { isMember } from "./directories.ts";
-import { dataNodeAddress, incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
+import { dataNodeAddress, incompleteMachines, isSlotAddress, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
 import { hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
@@ -50,6 +52,8 @@ export class ClusterTasks {
   #onComplete: MachineOptions["onComplete"];
   /** Whether the accounts of an earlier machine with this name are still valid. */
   #hasPredecessor = false;
+  /** The map up to which DataNodes from outside the list were reported. */
+  #reported: ClusterMap | undefined;
   #isStopped = false;
 
   constructor(options: MachineOptions, member: Member, machineKey: string, log: WaitingLog) {
@@ -98,6 +102,15 @@ export class ClusterTasks {
     }
   }
 
+  /** The first map is not reported, because it may still have the addresses from before a change of the list. */
+  #reportAddedNodes(map: ClusterMap): void {
+    const { list, port, say } = this.#options;
+    const isOwn = ({ grpc }: Node): boolean =>
+      grpc === NO_ADDRESS || list.some(({ name }) => isSlotAddress({ name, port }, grpc));
+    for (const line of addedNodeNotices(this.#reported ?? map, map, isOwn)) say(line);
+    this.#reported = map;
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#client?.close();
@@ -125,6 +138,7 @@ export class ClusterTasks {
     const { state, servers } = this.#member;
     const { list, own, port } = this.#options;
     const map = await leaderMap(client);
+    this.#reportAddedNodes(map);
     const [places, taken] = [placesOf(state.directories), slotsInMap(map, { name: own.name, port })];
     const slots = Object.entries(state.record.slots).filter(([place, slot]) => places.includes(place) || taken.includes(slot));
     const token = withAddresses(this.#options, parseToken(state.record.token), map.supernodes);

@@ -32,6 +32,11 @@ export function slotsInMap({ nodes }: ClusterMap, machine: MachineAddress): read
   return SLOTS.filter((slot) => addresses.has(dataNodeAddress(machine, slot)));
 }
 
+/** Whether `qdfs server` on this machine could have given the address to one of its DataNodes. */
+export function isSlotAddress(machine: MachineAddress, address: string): boolean {
+  return SLOTS.some((slot) => dataNodeAddress(machine, slot) === address);
+}
+
 /**
  * Gives each new place the lowest free slot. A machine that has lost its record takes the slots of its `former` DataNodes first,
  * so that its empty directories are recognized as theirs.

@@ -138,6 +138,7 @@ export class Entering {
     if (plan.step === "resume") for (const warning of plan.warnings) say(warning);
     const record = await this.#recordFor(plan, answers);
     if (record === undefined) return undefined;
+    if (plan.step === "resume") say(`found the existing cluster ${record.clusterId} on the disks of this machine`);
     const token = parseToken(record.token);
     const known = plan.step === "found" ? [] : token.addresses;
     // After a rotation of the key file, the records must be sealed again.

@@ -1,0 +1,40 @@
+/** Notices that the data directory of a running server was removed. Its open databases would go on accepting writes. */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { systemCode } from "./file-failure.ts";
+import { FINGERPRINT_FILE } from "./fingerprint.ts";
+import { readIdentity } from "./identity.ts";
+
+export function directoryRemoved(path: string): QdfsError {
+  const hint = "if it was moved, start the server with its new path. A start with an empty directory creates a new server";
+  return new QdfsError("DATA_DIR_UNUSABLE", `the directory ${path} was removed, moved or unmounted while the server ran`, {
+    path,
+    hint,
+  });
+}
+
+/** Returns a function that says whether the directory is gone, has been emptied, or now belongs to another server. */
+export function watchRemoval(directory: string): () => boolean {
+  const changedAtMs = (name: string): number | undefined => statSync(join(directory, name), { throwIfNoEntry: false })?.ctimeMs;
+  let ownDiskId: string | undefined;
+  let checkedMs: number | undefined;
+  const isRemoved = (): boolean => {
+    try {
+      const changedMs = changedAtMs("identity.json");
+      // The loss of one small file is no reason to stop serving the data.
+      if (changedMs === undefined) return changedAtMs(FINGERPRINT_FILE) === undefined;
+      if (changedMs === checkedMs) return false;
+      const diskId = readIdentity(directory)?.diskId;
+      ownDiskId ??= diskId;
+      if (diskId !== undefined && diskId !== ownDiskId) return true;
+      checkedMs = changedMs;
+      return false;
+    } catch (error) {
+      if (systemCode(error) === "") throw error;
+      return false; // the databases report a failing disk
+    }
+  };
+  isRemoved();
+  return isRemoved;
+}
