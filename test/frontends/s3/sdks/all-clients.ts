@@ -1,0 +1,8 @@
+/** The matrix. Each folder beside this file has the programs of one ecosystem, installs its clients, and lists their replays. */
+import { AWS_CLI } from "./cli/clients.ts";
+import type { Client } from "./client.ts";
+import { JAVASCRIPT_CLIENTS } from "./javascript/clients.ts";
+import { PYTHON_CLIENTS } from "./python/clients.ts";
+import { RUBY_SDK } from "./ruby/clients.ts";
+
+export const CLIENTS: readonly Client[] = [...PYTHON_CLIENTS, ...JAVASCRIPT_CLIENTS, RUBY_SDK, AWS_CLI];

@@ -1,0 +1,67 @@
+/**
+ * Each client library goes through the life of a bucket with its default settings. QDFS_SDKS_NEWEST=1 installs the newest
+ * versions instead of the pinned ones. QDFS_SDKS_MINIO=1 runs the programs against MinIO, which shows whose fault a failure is.
+ */
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync, mkdirSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { scratch } from "../../../e2e/harness.ts";
+import { LONG } from "../../../support/long.ts";
+import { installClients } from "../clients/install.ts";
+import { CLIENTS } from "./all-clients.ts";
+import type { Client, Installed } from "./client.ts";
+import { installConda } from "./installing.ts";
+import { BUCKET_PREFIX, IsolatedStore } from "./isolated-store.ts";
+import { problemsIn } from "./verdict.ts";
+
+setDefaultTimeout(1_200_000); // a test may have to download and compile its client
+
+const NEWEST = Boolean(process.env.QDFS_SDKS_NEWEST);
+const ON_MINIO = Boolean(process.env.QDFS_SDKS_MINIO);
+const SETTINGS = [
+  { title: "over HTTP", scheme: "http", isRestricted: false },
+  { title: "over HTTPS", scheme: "https", isRestricted: false },
+  { title: "as a restricted user of a secure cluster with a region", scheme: "https", isRestricted: true },
+] as const;
+
+// The newest versions are not kept, because a later run would take them for the newest.
+const temporary = NEWEST ? scratch() : undefined;
+afterAll(() => temporary?.[Symbol.dispose]());
+const cache = temporary?.path ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "qdfs-s3-sdks/pinned");
+const installations = new Map<Client, Promise<Installed>>();
+
+function installOnce(client: Client): Promise<Installed> {
+  const installation = installations.get(client) ?? client.install({ cache, newest: NEWEST });
+  installations.set(client, installation);
+  return installation;
+}
+
+for (const { title, scheme, isRestricted } of SETTINGS) {
+  describe.if(LONG)(title, () => {
+    let store: IsolatedStore;
+    beforeAll(async () => {
+      mkdirSync(cache, { recursive: true });
+      const mc = join(cache, "mc/bin/mc");
+      if (!existsSync(mc)) await installConda(join(cache, "mc"), "minio-client=2025.08.13");
+      const minio = ON_MINIO ? join(await installClients(join(import.meta.dir, "../minio")), "minio") : undefined;
+      store = new IsolatedStore({ scheme, isRestricted, mc, minio });
+      await store.start();
+    });
+    afterAll(() => store?.[Symbol.asyncDispose]());
+
+    for (const client of CLIENTS.filter(({ isOnShortList }) => isOnShortList || !isRestricted)) {
+      test(`${client.id} goes through the life of a bucket`, async () => {
+        const installed = await installOnce(client);
+        if (!NEWEST) expect(installed.version).toBe(client.version);
+        const bucket = `${BUCKET_PREFIX}${client.id}`;
+        if (client.lacks?.includes("create-bucket")) await store.administer("mb", `root/${bucket}`);
+        const { exitCode, stdout, stderr } = await store.run(installed, bucket);
+        const details = `${client.name} ${installed.version}\n${stderr.slice(-2_000)}\n${store.log.slice(-1_000)}`;
+        expect({ exitCode, problems: problemsIn(stdout, client) }, details).toEqual({ exitCode: 0, problems: [] });
+        // This fails unless the client has really emptied the bucket.
+        if (client.lacks?.includes("delete-bucket")) await store.administer("rb", `root/${bucket}`);
+      });
+    }
+  });
+}
