@@ -26,8 +26,20 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo env "PATH=$PATH" npm run test:all -- upgrades
 
+  # Every S3 client library that the manual lists must work with its default settings.
+  sdks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo env "PATH=$PATH" npm run test:all -- sdks
+
   build:
-    needs: [test, upgrades]
+    needs: [test, upgrades, sdks]
     strategy:
       matrix:
         # Each Linux executable comes from its own architecture, where it is compiled to machine code.

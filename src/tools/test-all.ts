@@ -27,9 +27,9 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   // The parts that a change is most likely to break come first.
-  { name: "simulator", minutes: 18, tests: ["verify"] },
-  { name: "clusters", minutes: 40, tests: ["e2e"] },
-  { name: "s3", minutes: 12, tests: ["frontends/s3", "frontends/s3-protocol"] },
+  { name: "simulator", minutes: 16, tests: ["verify"] },
+  { name: "clusters", minutes: 38, tests: ["e2e"] },
+  { name: "s3", minutes: 18, tests: ["frontends/s3", "frontends/s3-protocol"] },
   { name: "mount", minutes: 4, tests: ["frontends/mount"] },
   // This part's duration varies most, from five to nine minutes.
   { name: "power", minutes: 9, tests: ["power"] },
@@ -41,7 +41,7 @@ const FILES = [...new Bun.Glob("**/*.test.ts").scanSync(join(ROOT, "test"))];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutes: 14,
+  minutes: 12,
   tests: FILES.filter((file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`)))),
 };
 /** The files that run an earlier release, which gate a new one. Other parts contain them, so this one runs only by name. */
@@ -50,6 +50,8 @@ const UPGRADES: Part = {
   minutes: 20,
   tests: FILES.filter((file) => readFileSync(join(ROOT, "test", file), "utf8").includes("/old-release.ts")),
 };
+/** The matrix of S3 client libraries, which also gates a release. The part `s3` contains it. */
+const SDKS: Part = { name: "sdks", minutes: 15, tests: ["frontends/s3/sdks"] };
 
 interface Counts {
   pass: number;
@@ -137,7 +139,7 @@ const all = [...PARTS, OTHERS];
 const minutesOf = (parts: readonly Part[]): number => parts.reduce((sum, { minutes }) => sum + minutes, 0);
 assert(minutesOf(all) <= ALL_MINUTES_MAX, "the shares of the parts fit into the whole");
 const names = process.argv.slice(2);
-const known = [...all, UPGRADES];
+const known = [...all, UPGRADES, SDKS];
 const unknown = names.filter((name) => !known.some((part) => part.name === name));
 if (unknown.length > 0) {
   process.stderr.write(`no part ${unknown.join(", ")}; there are ${known.map(({ name }) => name).join(", ")}\n`);

@@ -3,6 +3,10 @@ import { AWS_CLI } from "./cli/clients.ts";
 import type { Client } from "./client.ts";
 import { JAVASCRIPT_CLIENTS } from "./javascript/clients.ts";
 import { PYTHON_CLIENTS } from "./python/clients.ts";
+import { PYTHON_REPLAYS } from "./python/replays.ts";
+import type { Replay } from "./replay.ts";
 import { RUBY_SDK } from "./ruby/clients.ts";
 
 export const CLIENTS: readonly Client[] = [...PYTHON_CLIENTS, ...JAVASCRIPT_CLIENTS, RUBY_SDK, AWS_CLI];
+
+export const REPLAYS: readonly Replay[] = [...PYTHON_REPLAYS];

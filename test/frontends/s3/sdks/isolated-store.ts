@@ -136,7 +136,13 @@ export class IsolatedStore implements AsyncDisposable {
   async #enter(command: readonly string[], variables: Readonly<Record<string, string>>): Promise<Outcome> {
     const home = mkdtempSync(join(this.#dir.path, "home-"));
     const ca = join(this.#dir.path, "ca.pem");
-    const trust = this.#options.scheme === "https" && { S3_CA_FILE: ca, SSL_CERT_FILE: ca, AWS_CA_BUNDLE: ca, REQUESTS_CA_BUNDLE: ca, NODE_EXTRA_CA_CERTS: ca };
+    const trust = this.#options.scheme === "https" && {
+      S3_CA_FILE: ca,
+      SSL_CERT_FILE: ca,
+      AWS_CA_BUNDLE: ca,
+      REQUESTS_CA_BUNDLE: ca,
+      NODE_EXTRA_CA_CERTS: ca,
+    };
     const user = process.getuid?.() === 0 ? [] : ["--user", "--preserve-credentials"];
     const enter = ["nsenter", `--target=${this.#server?.pid}`, "--net", "--mount", ...user, "env", `--chdir=${home}`];
     const child = Bun.spawn([...enter, ...command], {

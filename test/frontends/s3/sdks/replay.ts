@@ -7,6 +7,7 @@ export interface Replay {
   readonly method: string;
   /** What follows the bucket's name in the URL. The bucket has the object `/object`, whose content is `0123456789`. */
   readonly target: string;
+  /** `BUCKET` in a value stands for the name of the bucket. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   /** The region in the signature, if it is not us-east-1. */

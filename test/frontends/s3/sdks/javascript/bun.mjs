@@ -1,4 +1,18 @@
-import { BUCKET, checkPages, download, ENDPOINT, KEY, LARGE, LARGE_FILE, PAGED, SMALL, STREAMED, same, step, upload } from "./steps.mjs";
+import {
+  BUCKET,
+  checkPages,
+  download,
+  ENDPOINT,
+  KEY,
+  LARGE,
+  LARGE_FILE,
+  PAGED,
+  SMALL,
+  STREAMED,
+  same,
+  step,
+  upload,
+} from "./steps.mjs";
 
 const s3 = new Bun.S3Client({ endpoint: ENDPOINT, bucket: BUCKET });
 const read = async (key) => Buffer.from(await s3.file(key).arrayBuffer());

@@ -13,7 +13,9 @@ function fromNpm(id: string, name: string, version: string, companions: Readonly
     async install({ cache, newest }) {
       const home = join(cache, id);
       mkdirSync(home, { recursive: true });
-      const packages = Object.entries({ [name]: version, ...companions }).map(([each, pinned]) => `${each}@${newest ? "latest" : pinned}`);
+      const packages = Object.entries({ [name]: version, ...companions }).map(
+        ([each, pinned]) => `${each}@${newest ? "latest" : pinned}`,
+      );
       await output(["npm", "install", "--prefix", home, "--no-audit", "--no-fund", ...packages]);
       const modules = join(home, "node_modules");
       const runtime = name === "bun" ? join(modules, ".bin/bun") : "node";
@@ -32,5 +34,9 @@ export const JAVASCRIPT_CLIENTS: readonly Client[] = [
   { ...fromNpm("aws-js-3", "@aws-sdk/client-s3", "3.1194.0", SDK_3_COMPANIONS), isOnShortList: true },
   fromNpm("aws-js-2", "aws-sdk", "2.1693.0"),
   { ...fromNpm("minio-js", "minio", "8.0.7"), isOnShortList: true },
-  { ...fromNpm("bun", "bun", "1.5.0"), name: "Bun.S3Client", lacks: ["create-bucket", "copy", "tags", "versions", "delete-bucket"] },
+  {
+    ...fromNpm("bun", "bun", "1.5.0"),
+    name: "Bun.S3Client",
+    lacks: ["create-bucket", "copy", "tags", "versions", "delete-bucket"],
+  },
 ];

@@ -1,6 +1,20 @@
 import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
-import { BUCKET, checkPages, download, ENDPOINT, KEY, LARGE, load, PAGED, SMALL, STREAMED, same, step, upload } from "./steps.mjs";
+import {
+  BUCKET,
+  checkPages,
+  download,
+  ENDPOINT,
+  KEY,
+  LARGE,
+  load,
+  PAGED,
+  SMALL,
+  STREAMED,
+  same,
+  step,
+  upload,
+} from "./steps.mjs";
 
 const { Client, CopyDestinationOptions, CopySourceOptions } = load("minio");
 const { hostname, port, protocol } = new URL(ENDPOINT);

@@ -23,7 +23,8 @@ export async function step(name, run) {
 }
 
 export function same(found, expected) {
-  if (!isDeepStrictEqual(found, expected)) throw new Error(inspect({ found, expected }, { breakLength: Infinity, compact: true }));
+  if (!isDeepStrictEqual(found, expected))
+    throw new Error(inspect({ found, expected }, { breakLength: Infinity, compact: true }));
 }
 
 /** Checks a URL of the small object that overrides its content type with text/x-other. */

@@ -16,7 +16,10 @@ export const RUBY_SDK: Client = {
     // The pinned version is downloaded only on a system whose package has another one.
     const flags = ["--no-document", "--minimal-deps", ...(newest ? [] : ["--conservative"])];
     await output(["gem", "install", "aws-sdk-s3", "--version", env.SDK_VERSION, ...flags], { env });
-    const version = await output(["ruby", "-e", 'puts Gem::Specification.find_by_name("aws-sdk-s3", ENV["SDK_VERSION"]).version'], { env });
+    const version = await output(
+      ["ruby", "-e", 'puts Gem::Specification.find_by_name("aws-sdk-s3", ENV["SDK_VERSION"]).version'],
+      { env },
+    );
     return { command: ["ruby", join(import.meta.dir, "aws-ruby.rb")], version, env };
   },
 };
