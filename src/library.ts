@@ -7,6 +7,7 @@ import { realRuntime } from "./adapters/runtime/runtime.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./client/connect.ts";
 import { Client } from "./client/library-client.ts";
 import type { ConnectOptions } from "./client/types.ts";
+import { warnOfUnknown } from "./client/unknown-options.ts";
 import type { AccessQuestion } from "./client/user-types.ts";
 import { QdfsError } from "./core/base/errors.ts";
 import { loadHashes } from "./core/base/xxhash.ts";
@@ -28,6 +29,7 @@ export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
  */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   refuseMisplacedAddress(options);
+  warnOfUnknown("connect", options);
   await loadHashes();
   const client = await connectClient(options, { usesPollSockets: false });
   const runtime = realRuntime("quiet");

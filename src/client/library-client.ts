@@ -4,6 +4,7 @@ import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";
 import type * as Files from "./types.ts";
+import { warnOfUnknown, withOptionWarnings } from "./unknown-options.ts";
 import type { UserManagement } from "./user-types.ts";
 
 /** Adds a missing leading "/". This also keeps programs away from internal names, which do not start with one. */
@@ -35,28 +36,28 @@ export class Client implements Files.FileClient {
   /** @internal */
   constructor(client: InternalClient, users: UserManagement) {
     this.#client = client;
-    this.users = users;
+    this.users = withOptionWarnings(users);
   }
 
   /** As FileClient.put. A string is stored as UTF-8. */
   put(path: string, content: Files.Content | string, options?: Files.PutOptions): Promise<Files.PutResult> {
-    return this.#client.put(absolute(path), asContent(content), options);
+    return this.#client.put(absolute(path), asContent(content), warnOfUnknown("put", options));
   }
 
   patch(path: string, edits: readonly Files.Edit[], options?: Files.PatchOptions): Promise<Files.PutResult> {
-    return this.#client.patch(absolute(path), edits, options);
+    return this.#client.patch(absolute(path), edits, warnOfUnknown("patch", options));
   }
 
   makeDirectory(path: string, options?: Files.DirectoryOptions): Promise<Files.PutResult> {
-    return this.#client.makeDirectory(absolute(path), options);
+    return this.#client.makeDirectory(absolute(path), warnOfUnknown("makeDirectory", options));
   }
 
   get(path: string, options?: Files.GetOptions): Promise<Files.GetResult> {
-    return this.#client.get(absolute(path), options);
+    return this.#client.get(absolute(path), warnOfUnknown("get", options));
   }
 
   read(path: string, options?: Files.ReadOptions): Promise<Files.ReadResult> {
-    return this.#client.read(absolute(path), options);
+    return this.#client.read(absolute(path), warnOfUnknown("read", options));
   }
 
   readChunkAt(path: string, version: Files.FileVersion, offset: number): Promise<Files.FileChunk> {
@@ -65,11 +66,11 @@ export class Client implements Files.FileClient {
 
   /** A version's metadata, and what each replica of the file holds. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
   stat(path: string, options?: Files.ReadOptions): Promise<Admin.Stat> {
-    return this.#client.stat(absolute(path), options);
+    return this.#client.stat(absolute(path), warnOfUnknown("stat", options));
   }
 
   head(path: string, options?: Files.HeadOptions): Promise<Files.FileVersion | undefined> {
-    return this.#client.head(absolute(path), options);
+    return this.#client.head(absolute(path), warnOfUnknown("head", options));
   }
 
   setAttributes(
@@ -78,47 +79,47 @@ export class Client implements Files.FileClient {
     changes: Files.AttributeChanges,
     options?: Files.OperationOptions,
   ): Promise<void> {
-    return this.#client.setAttributes(absolute(path), version, changes, options);
+    return this.#client.setAttributes(absolute(path), version, changes, warnOfUnknown("setAttributes", options));
   }
 
   versions(path: string, options?: Files.VersionsOptions): Promise<readonly Files.FileVersion[]> {
-    return this.#client.versions(absolute(path), options);
+    return this.#client.versions(absolute(path), warnOfUnknown("versions", options));
   }
 
   restore(path: string, version: number, options?: Files.ChangeOptions): Promise<Files.RestoreResult> {
-    return this.#client.restore(absolute(path), version, options);
+    return this.#client.restore(absolute(path), version, warnOfUnknown("restore", options));
   }
 
   remove(path: string, options?: Files.RemoveOptions): Promise<Files.ChangeResult> {
-    return this.#client.remove(absolute(path), options);
+    return this.#client.remove(absolute(path), warnOfUnknown("remove", options));
   }
 
   copy(from: string, to: string, options?: Files.CopyOptions): Promise<Files.PutResult> {
-    return this.#client.copy(absolute(from), absolute(to), options);
+    return this.#client.copy(absolute(from), absolute(to), warnOfUnknown("copy", options));
   }
 
   move(from: string, to: string, options?: Files.MoveOptions): Promise<Files.ChangeResult> {
-    return this.#client.move(absolute(from), absolute(to), options);
+    return this.#client.move(absolute(from), absolute(to), warnOfUnknown("move", options));
   }
 
   moveDirectory(from: string, to: string, options?: Files.MoveDirectoryOptions): Promise<void> {
-    return this.#client.moveDirectory(absolute(from), absolute(to), options);
+    return this.#client.moveDirectory(absolute(from), absolute(to), warnOfUnknown("moveDirectory", options));
   }
 
   finishMove(directory: string, options?: Files.FinishMoveOptions): Promise<void> {
-    return this.#client.finishMove(absolute(directory), options);
+    return this.#client.finishMove(absolute(directory), warnOfUnknown("finishMove", options));
   }
 
   list(prefix: string, options?: Files.ListOptions): Files.FileList {
-    return this.#client.list(absolute(prefix), options);
+    return this.#client.list(absolute(prefix), warnOfUnknown("list", options));
   }
 
   trash(prefix: string, options?: Files.ListOptions): Files.FileList {
-    return this.#client.trash(absolute(prefix), options);
+    return this.#client.trash(absolute(prefix), warnOfUnknown("trash", options));
   }
 
   watch(prefix: string, options?: Files.WatchOptions): AsyncIterable<Files.WatchEvent> {
-    return this.#client.watch(absolute(prefix), options);
+    return this.#client.watch(absolute(prefix), warnOfUnknown("watch", options));
   }
 
   close(): Promise<void> {
@@ -132,12 +133,12 @@ export class Client implements Files.FileClient {
 
   /** `eventual`: do not wait for the DataNodes' change logs. @throws QdfsError CLUSTER_UNREACHABLE */
   async status(options?: { readonly eventual?: boolean }): Promise<Admin.ClusterStatus> {
-    return withOldNames(await this.#client.status({ eventual: options?.eventual ?? false }));
+    return withOldNames(await this.#client.status({ eventual: warnOfUnknown("status", options)?.eventual ?? false }));
   }
 
   /** Counts files and bytes under a prefix, as `qdfs du` does. @throws QdfsError CLUSTER_UNREACHABLE */
   usage(prefix: string, options?: { readonly reclaimable?: boolean }): Promise<Admin.Usage> {
-    return this.#client.usage(absolute(prefix), options);
+    return this.#client.usage(absolute(prefix), warnOfUnknown("usage", options));
   }
 
   /** What a get or put of the path would do, and why. A get is also performed. */
@@ -153,7 +154,7 @@ export class Client implements Files.FileClient {
 
   /** The progress of a DataNode's scrub. `start` begins a new pass now. @throws QdfsError NOT_FOUND, CLUSTER_UNREACHABLE */
   async scrub(node: number, options?: { readonly start?: boolean }): Promise<Admin.NodeScrub> {
-    return withOldNames(await this.#client.scrub(node, options));
+    return withOldNames(await this.#client.scrub(node, warnOfUnknown("scrub", options)));
   }
 
   /** Makes every replica of the file and of its chunks check its copy and repair it. */
@@ -168,17 +169,17 @@ export class Client implements Files.FileClient {
 
   /** Drains or removes a DataNode, or cancels that. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
   leave(request: Admin.LeaveRequest): Promise<Admin.LeaveResult> {
-    return this.#client.leave(request);
+    return this.#client.leave(warnOfUnknown("leave", request));
   }
 
   /** Permanently removes a SuperNode (2 for sn-2). @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
   removeSuperNode(number: number, options?: { readonly dryRun?: boolean }): Promise<Admin.SuperNodeRemoval> {
-    return this.#client.removeSuperNode(number, options);
+    return this.#client.removeSuperNode(number, warnOfUnknown("removeSuperNode", options));
   }
 
   /** Begins to move every partition to another quorum. @throws QdfsError BAD_QUORUM, CLUSTER_WAITING, CLUSTER_UNREACHABLE */
   setQuorum(quorum: Admin.QuorumRequest): Promise<Admin.QuorumResult> {
-    return this.#client.setQuorum(quorum);
+    return this.#client.setQuorum(warnOfUnknown("setQuorum", quorum));
   }
 
   /**
@@ -186,7 +187,7 @@ export class Client implements Files.FileClient {
    * @throws QdfsError BAD_REQUEST, CLUSTER_WAITING, WRONG_STATE, STORAGE_FULL, CLUSTER_UNREACHABLE
    */
   setStorage(storage: Admin.StorageRequest): Promise<Admin.StorageResult> {
-    return this.#client.setStorage(storage);
+    return this.#client.setStorage(warnOfUnknown("setStorage", storage));
   }
 
   /** Returns a backup of the SuperNode's state. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
