@@ -78,7 +78,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
       return await forEachItem(output, sources, async (source) => {
-        const from = moment ? source : await meant(client, source);
+        const from = moment ? source : await meant(client, output, source);
         const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(from.path));
         await this.#carryAny(client, output, from, to, !this.asNamed && to === target.path);
       });
@@ -163,7 +163,7 @@ async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterab
 }
 
 /** Decides whether `/a@3` means version 3 of `/a`, or a file with that literal name. */
-async function meant(client: Client, typed: TypedFile): Promise<TypedFile> {
+async function meant(client: Client, output: Output, typed: TypedFile): Promise<TypedFile> {
   if (typed.version === 0) return typed;
-  return await onVersion(client, typed, (file) => client.get(file.path, { version: file.version }).then(() => file));
+  return await onVersion(client, output, typed, (file) => client.get(file.path, { version: file.version }).then(() => file));
 }

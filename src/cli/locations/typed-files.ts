@@ -4,9 +4,10 @@ import type { Client } from "../../client/connect.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { typedName } from "../../core/base/path.ts";
+import { parseVersionedPath, typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
+import type { Output } from "../output/output.ts";
 
 /**
  * Runs `work` on one file. If there is only a directory of this name, the error says so.
@@ -42,13 +43,16 @@ export interface TypedFile {
 /** `PATH@3` is version 3 of PATH. If PATH has no such version, it means the file with that literal name. */
 export async function onVersion<Result>(
   client: Client,
+  output: Output,
   { path, version }: TypedFile,
   work: (file: TypedFile) => Promise<Result>,
   instead?: string,
 ): Promise<Result> {
   if (version === 0) return await onFile(client, path, () => work({ path, version }), instead);
   try {
-    return await work({ path, version });
+    const result = await work({ path, version });
+    await warnOfHiddenFile(client, output, { path, version });
+    return result;
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND") throw error;
     try {
@@ -58,4 +62,32 @@ export async function onVersion<Result>(
       throw codeOf(other) === "NOT_FOUND" || codeOf(other) === "BAD_PATH" ? error : other;
     }
   }
+}
+
+/** A look-up that only serves a warning must not hold up a command whose own replicas answer. */
+const LOOK_UP_MS = 1_000;
+
+/** Says how to reach a file that is called `PATH@3`. It does not take precedence, or anybody could override a pinned version. */
+async function warnOfHiddenFile(client: Client, output: Output, { path, version }: TypedFile): Promise<void> {
+  const literal = `${path}@${version}`;
+  const kept = await client.versions(literal, { limit: 2, timeoutMs: LOOK_UP_MS }).catch(ignoreFailure);
+  const newest = kept?.find(({ tombstone }) => !tombstone);
+  if (newest === undefined) return;
+  const file = newest === kept?.[0] ? "file" : "deleted file";
+  const how = shellCommand`write ${`${typedName(literal)}@${newest.version}`}`;
+  output.warning(
+    `${typedName(literal)} is taken as version ${version} of ${typedName(path)}. For the ${file} of that name, ${how}`,
+    { ambiguous: literal },
+  );
+}
+
+/** Call this after deleting a file whose name other commands take for a version of another file. */
+export async function warnOfKeptVersion(client: Client, output: Output, deleted: Path): Promise<void> {
+  const { path, version } = parseVersionedPath(`exact:${deleted}`);
+  if (version === 0) return;
+  if (!(await client.head(path, { version, timeoutMs: LOOK_UP_MS }).catch(ignoreFailure))) return;
+  output.warning(
+    `the file ${typedName(deleted)} was deleted, not version ${version} of ${typedName(path)}; --discard deletes versions`,
+    { ambiguous: deleted },
+  );
 }

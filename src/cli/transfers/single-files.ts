@@ -92,7 +92,9 @@ export class SingleFiles {
     const { moment, range, instead, keepsExisting: _, ...options } = this.#options;
     const find = async (typed: TypedFile): Promise<FoundFile> => {
       const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });
-      return moment ? await get(await moment.file(typed, instead)) : await onVersion(this.#client, typed, get, instead);
+      return moment
+        ? await get(await moment.file(typed, instead))
+        : await onVersion(this.#client, this.#output, typed, get, instead);
     };
     const asked = await find(file);
     const whole = await followed(asked, (path) => find({ path, version: 0 }));

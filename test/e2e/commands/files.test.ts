@@ -148,9 +148,11 @@ test("PATH@3 is version 3 of PATH, and only without one the file of that very na
   await putText(cluster, "/report@2", "named so");
   expect(await textOf(cluster, "/report@2")).toBe("named so");
   for (const text of ["one", "two"]) await putText(cluster, "/report", text);
-  expect(await textOf(cluster, "/report@2")).toBe("two");
+  const both = await cluster.ok(["cat", "/report@2", "/report@1"]);
+  expect(both.stdout.toString()).toBe("twoone");
+  expect(both.stderr).toBe("/report@2 is taken as version 2 of /report. For the file of that name, write /report@2@1\n");
   expect(await textOf(cluster, "/report@2@1")).toBe("named so");
-  await cluster.ok(["rm", "/report@2"]); // as written
+  expect((await cluster.ok(["rm", "/report@2"])).stderr).toContain("was deleted, not version 2 of /report");
   await cluster.ok(["rm", "/report"]);
   await cluster.ok(["restore", "/report@2@1"]);
   expect((await fails(cluster, Exit.NOT_FOUND, ["cat", "/report@9"])).stderr).toContain("/report@9 is not kept");

@@ -30,7 +30,8 @@ export class CatCommand extends ClientCommand {
     const consistency = parseConsistency(this.consistency);
     return await this.withClient(async (client) => {
       return await forEachItem(output, await expanded(client, wanted), async (file) => {
-        const get = (one: TypedFile) => onVersion(client, one, ({ path, version }) => client.get(path, { version, consistency }));
+        const get = (one: TypedFile) =>
+          onVersion(client, output, one, ({ path, version }) => client.get(path, { version, consistency }));
         const { passingBody } = await followed(await get(file), (path) => get({ path, version: 0 }));
         for await (const piece of passingBody) await output.bytes(piece);
       });

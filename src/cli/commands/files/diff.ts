@@ -73,7 +73,7 @@ export class DiffCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const [a, b] = locationsOf(this.first, this.second);
     return await this.withClients(a, b, async (clientOfA, clientOfB) => {
-      const [inA, inB] = await Promise.all([opened(clientOfA, this.first, a), opened(clientOfB, this.second, b)]);
+      const [inA, inB] = await Promise.all([opened(clientOfA, output, this.first, a), opened(clientOfB, output, this.second, b)]);
       if ("items" in inA) {
         if ("items" in inB) return await this.#compareTrees(output, inA, inB);
         throw new QdfsError("BAD_USAGE", `${this.first} is a directory, but ${this.second} is a file`);
@@ -147,10 +147,15 @@ function locationsOf(first: string, second: string): readonly [Location | undefi
   throw new QdfsError("BAD_USAGE", "both places are local", { hint: `in the cluster, B is /${second}` });
 }
 
-async function opened(client: Client, text: string, location: Location | undefined): Promise<ComparedFile | TreeSide> {
+async function opened(
+  client: Client,
+  output: Output,
+  text: string,
+  location: Location | undefined,
+): Promise<ComparedFile | TreeSide> {
   if (location === undefined) return (await isLocalDirectory(text)) ? new LocalSide(text) : await localFile(text);
   try {
-    const file = isMarker(location.path) ? undefined : await clusterFile(client, parseVersionedPath(location.path));
+    const file = isMarker(location.path) ? undefined : await clusterFile(client, output, parseVersionedPath(location.path));
     return file ?? new ClusterSide(client, parseDirectoryPath(location.path));
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND" || !existsSync(text)) throw error;
@@ -171,11 +176,13 @@ async function localFile(location: string): Promise<ComparedFile> {
 }
 
 /** Looks up a file in the cluster. Returns undefined if the path is a directory. */
-async function clusterFile(client: Client, file: TypedFile): Promise<ComparedFile | undefined> {
+async function clusterFile(client: Client, output: Output, file: TypedFile): Promise<ComparedFile | undefined> {
   const get = async ({ path, version }: TypedFile) => await client.get(path, { version });
   try {
-    const found = file.version === 0 ? await get(file) : await onVersion(client, file, get);
-    const { path, version, body } = await followed(found, (target) => onVersion(client, { path: target, version: 0 }, get));
+    const found = file.version === 0 ? await get(file) : await onVersion(client, output, file, get);
+    const { path, version, body } = await followed(found, (target) =>
+      onVersion(client, output, { path: target, version: 0 }, get),
+    );
     const { sizeBytes, version: number } = version;
     const checksum = async () =>
       version.checksum || (await checksumOfContent((await client.get(path, { version: number })).passingBody));

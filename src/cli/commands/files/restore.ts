@@ -159,5 +159,5 @@ async function hasOnlyOldNames(client: Client, directory: Path): Promise<boolean
 
 async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {
   const restoring = ({ path, version }: TypedFile) => client.restore(path, version, { by: author() });
-  await sayRestored(client, output, await onVersion(client, file, restoring, FOR_DIRECTORIES));
+  await sayRestored(client, output, await onVersion(client, output, file, restoring, FOR_DIRECTORIES));
 }

@@ -13,7 +13,7 @@ import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
-import { onFile } from "../../locations/typed-files.ts";
+import { onFile, warnOfKeptVersion } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
 
@@ -75,6 +75,7 @@ export class RmCommand extends ClientCommand {
     const remove = () => client.remove(path, { ifVersion, by: author() });
     const { version } = await onFile(client, path, remove, "use -r to delete it with everything below");
     output.row({ path, version }, `${typedName(path)}@${version} deleted`);
+    await warnOfKeptVersion(client, output, path);
   }
 
   async #removeVersion(client: Client, output: Output, path: Path, { version, random }: VersionCondition): Promise<void> {

@@ -33,7 +33,7 @@ export class StatCommand extends ClientCommand {
     const consistency = parseConsistency(this.consistency);
     return await this.withClient(async (client) => {
       return await forEachItem(output, await expanded(client, wanted), async (file) => {
-        const stat = await onVersion(client, file, ({ path, version }) => client.stat(path, { version, consistency }));
+        const stat = await onVersion(client, output, file, ({ path, version }) => client.stat(path, { version, consistency }));
         // An eventual read does not know which version is current, and earlier versions may have copies elsewhere.
         const isCurrent = stat.guarantee === "linearizable" && file.version === 0;
         const health = isCurrent ? await client.chunkHealth(stat) : undefined;

@@ -7,7 +7,7 @@ import { parseFilePath, parseVersionedPath, typedName } from "../../../core/base
 import type { Column } from "../../../core/base/table.ts";
 import { formatCount, formatDuration } from "../../../core/base/units.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { onVersion } from "../../locations/typed-files.ts";
+import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { type Output, table } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
 
@@ -61,13 +61,8 @@ export const EXPLAIN_COMMANDS: CommandGroup = {
   ],
 };
 
-async function explain(
-  client: Client,
-  output: Output,
-  operation: "get" | "put",
-  file: Parameters<typeof onVersion>[1],
-): Promise<Exit> {
-  const explanation = await onVersion(client, file, async ({ path, version }) => {
+async function explain(client: Client, output: Output, operation: "get" | "put", file: TypedFile): Promise<Exit> {
+  const explanation = await onVersion(client, output, file, async ({ path, version }) => {
     const explained = await client.explain(operation, path, version);
     if (explained.failure?.code !== "NOT_FOUND") return explained;
     output.explain(formatExplanation(explained));
