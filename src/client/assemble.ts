@@ -9,7 +9,7 @@ import { BadCopyReports } from "./cluster/bad-copy-reports.ts";
 import type { CacheGroup } from "./cluster/cache-group.ts";
 import { ControlServers } from "./cluster/control-servers.ts";
 import type { MapCache } from "./cluster/map-cache.ts";
-import { MapHolder } from "./cluster/map-holder.ts";
+import { MapHolder, type OnWaiting } from "./cluster/map-holder.ts";
 import { Peers } from "./cluster/peers.ts";
 import { Router } from "./cluster/router.ts";
 import { SuperNodes } from "./cluster/super-node.ts";
@@ -28,6 +28,7 @@ export interface Assembly extends Connections {
   readonly runtime: Runtime;
   readonly timeoutMs?: number;
   readonly absentMs?: number;
+  readonly onWaiting?: OnWaiting | undefined;
   /**
    * How long reads, writes and chunk transfers retry without a quorum, and how long calls wait for a SuperNode. An operation's
    * own timeout still applies. Default: a few seconds.
@@ -55,6 +56,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
   const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, retryTimeoutMs, soleReplicaTimeoutMs);
+  holder.onWaiting = assembly.onWaiting;
   const limits = transferLimits(runtime);
   limits.memory.openDiskSpill ??= assembly.openSpill;
   const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {

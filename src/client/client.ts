@@ -9,6 +9,7 @@ import { validateStorage } from "../core/cluster/capacity/storage-plan.ts";
 import type { Feature } from "../core/cluster/levels/features.ts";
 import { requireMembersKnow } from "../core/cluster/levels/store-level.ts";
 import { requireMember } from "../core/cluster/membership/leave.ts";
+import { parseNodeSelector } from "../core/cluster/membership/node-names.ts";
 import type { KnownAccount, Observations } from "../core/doctor/observations.ts";
 import type { Grant } from "../core/ports.ts";
 import type { NamedChunk } from "../core/wire/extents.ts";
@@ -345,7 +346,7 @@ export class Client implements FileClient {
   }
 
   list(prefix: string, options: ListOptions = {}): Listing {
-    return new Listing(this.#ports.superNodes, checkedDirectory(prefix), ListKind.FILES, options);
+    return this.#listing(prefix, ListKind.FILES, options);
   }
 
   /**
@@ -361,7 +362,12 @@ export class Client implements FileClient {
   }
 
   trash(prefix: string, options: ListingOptions = {}): Listing {
-    return new Listing(this.#ports.superNodes, checkedDirectory(prefix), ListKind.TRASH, { recursive: true, ...options });
+    return this.#listing(prefix, ListKind.TRASH, { recursive: true, ...options });
+  }
+
+  #listing(prefix: string, kind: ListKind, options: ListingOptions): Listing {
+    const node = options.node === undefined ? undefined : parseNodeSelector(String(options.node))(this.map);
+    return new Listing(this.#ports.superNodes, checkedDirectory(prefix), kind, { ...options, node });
   }
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {

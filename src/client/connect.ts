@@ -32,7 +32,10 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
 type InternalOptions = Partial<
-  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache" | "cacheGroup" | "isLocal">
+  Pick<
+    Assembly,
+    "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache" | "cacheGroup" | "isLocal" | "onWaiting"
+  >
 > & {
   /** The credentials of a server, which has no token. */
   readonly credentials?: Credentials | undefined;
@@ -82,6 +85,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}, { 
     runtime,
     timeoutMs: options.timeoutMs,
     absentMs: options.absentMs,
+    onWaiting: options.onWaiting,
     retryTimeoutMs: options.retryTimeoutMs,
     soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
     openSpill: options.openSpill,

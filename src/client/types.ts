@@ -333,7 +333,7 @@ export interface MoveDirectoryOptions extends FinishMoveOptions {
 
 export interface ListOptions {
   readonly recursive?: boolean;
-  /** Only files that this node should hold, even if it is down. Takes its name or number. */
+  /** Only files that this node should hold, even if it is down. Takes its name, number or address. */
   readonly node?: string | number;
   /** Maximum number of entries. */
   readonly limit?: number;

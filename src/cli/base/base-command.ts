@@ -5,8 +5,7 @@
 
 import { Command, Option } from "clipanion";
 import type { Client, connect } from "../../client/connect.ts";
-import type { ConnectOptions } from "../../client/types.ts";
-import { codeOf, type Exit, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, type ErrorCode, type Exit, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { quoted } from "../../core/base/shell.ts";
 import { parseAddresses, parseSeconds } from "../../core/base/units.ts";
 import { RETRY_MAX_MS } from "../../core/limits.ts";
@@ -19,6 +18,7 @@ import { Output } from "../output/output.ts";
 import type { CommandContext } from "../parsing/verb.ts";
 import { adviceIfInterrupted } from "../process/signals.ts";
 import { withTracer } from "../process/tracing.ts";
+import { howToComplete, howToStart } from "./start-advice.ts";
 
 /** The longest --timeout: three weeks, because timers count milliseconds in 32 bits. */
 const TIMEOUT_MS_MAX = 21 * 24 * 3_600_000;
@@ -86,6 +86,11 @@ export abstract class ClientCommand extends QdfsCommand {
   /** Why that token cannot be read. It is thrown only when the command needs the default cluster. */
   #localRefusal: unknown;
   #namedPaths: NamedPaths | undefined;
+  #output: Output | undefined;
+  /** The reasons for waiting that the user has been told. */
+  readonly #explained = new Set<ErrorCode>();
+  /** Looks up addresses in each cluster that the command has used, by cluster ID. */
+  readonly #legends = new Map<string, Output["legendOf"]>();
 
   /** Tells the command which cluster its arguments named before the parser got them. */
   setNamedPaths(named: NamedPaths | undefined): void {
@@ -99,6 +104,8 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   protected override announce(output: Output): void {
+    this.#output = output;
+    output.legendOf = (text) => this.#legendOf(text);
     const { cluster, unnamed } = this.#namedPaths ?? {};
     if (unnamed !== undefined && !this.json)
       output.notice(`${quoted(unnamed)} is taken as a path in the cluster ${cluster}, too`);
@@ -194,8 +201,10 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, CLUSTER_UNREACHABLE
    */
   async connectClient(cluster = this.cluster, own: ClientOptions = {}): Promise<Client> {
-    const options: ConnectOptions = {
-      addresses: this.addresses(cluster),
+    const addresses = own.addresses ?? this.addresses(cluster);
+    const options: ClientOptions = {
+      addresses,
+      onWaiting: (reason, map) => this.#explainWait(reason, map ? howToComplete(map) : howToStart(reason, addresses)),
       timeoutMs: this.timeoutMs(),
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };
@@ -203,11 +212,26 @@ export abstract class ClientCommand extends QdfsCommand {
       import("../../client/connect.ts"),
       import("../../adapters/runtime/runtime.ts"),
     ]);
-    if (own.runtime !== undefined) return await connect({ ...options, ...own });
+    const advise = (error: unknown): never => {
+      const hint = howToStart(error, addresses);
+      throw hint === undefined ? error : withDetails(error, { hint });
+    };
+    if (own.runtime !== undefined) return await connect({ ...options, ...own }).catch(advise);
     // Without --verbose, a command does not report an unreachable trace collector.
     const { tracer } = await withTracer(realRuntime(this.verbose ? "info" : "quiet"), "qdfs");
     const traceparent = () => process.env.TRACEPARENT;
-    return await connect({ ...options, runtime: { ...realRuntime(), tracer }, traceparent, ...own });
+    return await connect({ ...options, runtime: { ...realRuntime(), tracer }, traceparent, ...own }).catch(advise);
+  }
+
+  /**
+   * Tells a person at once why the command waits. It cannot fail at once instead: a script that has just started the servers
+   * relies on the wait, and may run on a terminal, too.
+   */
+  #explainWait({ code, message }: QdfsError, hint: string | undefined): void {
+    if (!process.stderr.isTTY || this.json || this.wait !== undefined || this.#explained.has(code)) return;
+    this.#explained.add(code);
+    const lines = [message, hint, "retrying for a few seconds, in case the cluster is just starting (Ctrl-C to stop)"];
+    this.#output?.notice(lines.filter(Boolean).join("\n  "));
   }
 
   /** Connects, does the work and closes the client, all within --timeout. */
@@ -240,16 +264,28 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   async #connected<Result>(work: (client: Client) => Promise<Result>, cluster: string | undefined): Promise<Result> {
+    const { addressLegend } = await import("../../core/cluster/membership/node-names.ts");
     const client = await this.connectServing(cluster);
+    this.#legends.set(client.map.clusterId, (text) => addressLegend(text, client.map));
     try {
       return await work(client);
     } catch (error) {
-      if (!(error instanceof QdfsError) || error.code !== "CLUSTER_UNREACHABLE") throw error;
-      const hint = "`qdfs doctor` works without a SuperNode, and says how to start it"; // some server has let us connect
-      throw new QdfsError(error.code, error.message, { hint, ...error.details });
+      if (!(error instanceof QdfsError)) throw error;
+      const hints: Partial<Record<ErrorCode, string | undefined>> = {
+        CLUSTER_UNREACHABLE: "`qdfs doctor` works without a SuperNode, and says how to start it", // some server has let us connect
+        CLUSTER_WAITING: howToComplete(client.map),
+      };
+      const [hint, legend] = [hints[error.code], this.#legendOf(error.message)];
+      throw (hint ?? legend) === undefined ? error : withDetails(error, { hint, legend, ...error.details });
     } finally {
       await client.close();
     }
+  }
+
+  /** The addresses of the DataNodes in a message. With two clusters, it is not known whose DataNodes they are. */
+  #legendOf(message: string): string | undefined {
+    const [legendOf, other] = this.#legends.values();
+    return other === undefined ? legendOf?.(message) : undefined;
   }
 
   /** Connects, and with --wait tries again until the cluster serves. */

@@ -46,14 +46,14 @@ export function reportFailure(error: unknown, format: FailureFormat): Exit {
   } else if (format === "json") {
     process.stderr.write(`${failureLine(failure)}\n`);
   } else {
-    const { hint = HINTS[failure.code], operation, trace } = detailsOf(failure);
+    const { hint = HINTS[failure.code], legend, operation, trace } = detailsOf(failure);
     const ids = Object.entries({ operation, trace }).flatMap(([what, id]) =>
       typeof id === "string" ? `${what} ${oneLine(id)}` : [],
     );
     // Only changes have an operation id in the server logs. A failed read is in no log, since each server sees only its part.
     const where = operation === undefined ? "" : " in the logs of the servers";
     const id = ids.length === 0 ? undefined : `${ids.join(", ")}${where}`;
-    const more = [hint, id].map((text) => (text === undefined ? "" : `  ${harmless(redacted(text))}\n`)).join("");
+    const more = [legend, hint, id].map((text) => (text === undefined ? "" : `  ${harmless(redacted(text))}\n`)).join("");
     process.stderr.write(`qdfs: ${failureText(failure)}\n${more}`);
   }
   return failure.exit;

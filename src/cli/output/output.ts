@@ -28,6 +28,8 @@ export interface OutputOptions {
 
 export class Output implements Reporter {
   readonly options: OutputOptions;
+  /** Returns a line with the addresses of the DataNodes that a warning names. */
+  legendOf: (text: string) => string | undefined = () => undefined;
   #buffer = "";
   #writing: Promise<void> = Promise.resolve();
   #closed = false;
@@ -63,9 +65,8 @@ export class Output implements Reporter {
 
   /** Prints a warning on stderr, even with -q; with --json as a line of JSON, which always has a `message`. */
   warning(text: string, fields: object): void {
-    printAside(
-      this.options.json ? JSON.stringify({ warning: { ...fields, message: "message" in fields ? fields.message : text } }) : text,
-    );
+    const warning = { ...fields, message: "message" in fields ? fields.message : text };
+    printAside(this.options.json ? JSON.stringify({ warning }) : [text, this.legendOf(text)].filter(Boolean).join("\n  "));
   }
 
   /** Prints details on stderr, if -v is given. */

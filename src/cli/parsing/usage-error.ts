@@ -16,6 +16,18 @@ const WITHOUT_TARGET: Readonly<Record<string, string>> = {
 const COPY_ALL: readonly string[] = ["put", "get", "cp"];
 const ONLY_SYNC: readonly string[] = ["--exclude", "--include", "--dry-run", "--delete", "--checksum"];
 
+const QUORUM_PLACE =
+  "the quorum belongs to the whole cluster. Give it to `qdfs supernode`, `qdfs up` or `qdfs server`, or change it with `qdfs quorum set`";
+
+/** The flags that a surplus argument may have been meant for, by what the argument looks like. The first match counts. */
+const MEANT_FLAGS = [
+  { flag: "--nodes", what: "number of DataNodes", shape: /^\d{1,2}$/ },
+  { flag: "--port", what: "port", shape: /^\d{2,5}$/ },
+  { flag: "--data", what: "directory", shape: /^\.{0,2}\// },
+  { flag: "--node", what: "DataNode", shape: /^dn-\d+$/ },
+  { flag: "--name", what: "name", shape: /^/ },
+] as const;
+
 /**
  * Rewords clipanion's error for `qdfs NAME` followed by `typed`. Other errors are returned as they are.
  * @param positionals those of the typed words that are not flags or their values
@@ -54,7 +66,12 @@ export function asUsageError(
   if (bare !== undefined) return refused(`${bare} needs a value`);
   if (unknown === undefined && /^(command not found|not enough positional)/i.test(first))
     return refused(
-      wrongCount(name, positionals, definition?.usage ?? "", names),
+      wrongCount(
+        name,
+        positionals,
+        definition?.usage ?? "",
+        names.filter((one) => !switches?.includes(one)),
+      ),
       typed.length > 0 ? WITHOUT_TARGET[name] : undefined,
     );
   const option = /^(?:Unsupported|Invalid) option name \("([^=]*).*"\)/s.exec(first)?.[1] ?? unknown;
@@ -62,6 +79,7 @@ export function asUsageError(
     return refused(`${name}: ${first.replace(/\.$/, "").replace(/^./, (letter) => letter.toLowerCase())}`);
   if (COPY_ALL.includes(name) && ONLY_SYNC.includes(option))
     return refused(`${name} has no option ${option}: use \`qdfs sync\`, which has it`);
+  if (option === "--quorum") return refused(`${name} has no option --quorum: ${QUORUM_PLACE}`);
   const longNames = names.filter((one) => one.startsWith("--")).map((one) => one.slice(2));
   const near = option.length > 3 ? nearestOf(option.replace(/^-+/, ""), longNames) : undefined;
   if (near !== undefined && `--${near}` !== option) return refused(`${name} has no option ${option}: did you mean --${near}?`);
@@ -79,7 +97,8 @@ function wrongCount(name: string, positionals: readonly string[], usage: string,
   const isAmbiguous = usage.includes("...") && expected.length > 1;
   if (missing.length > 0 && !isAmbiguous)
     return `${name} needs ${missing.map((word) => word.slice(1, -1)).join(" and ")}. Usage: ${usage}`;
-  if (expected.length === 0 && positionals.length === 1 && flags.includes("--name"))
-    return `${name} takes the name as a flag: ${shellCommand`--name ${positionals}`}`;
+  const meant = MEANT_FLAGS.find(({ flag, shape }) => flags.includes(flag) && shape.test(positionals[0] ?? ""));
+  if (expected.length === 0 && positionals.length === 1 && meant !== undefined)
+    return `${name} takes the ${meant.what} as a flag: ${shellCommand`${meant.flag} ${positionals}`}`;
   return `wrong number of arguments. Usage: ${usage}`;
 }

@@ -42,7 +42,11 @@ const FIRST_NODES_MS = 2 * REACH_CLUSTER_MS;
 
 type Reply = { readonly address: string; readonly reply: MapReply } | { readonly address: string; readonly cause: string };
 
+/** Called before each pause while a cluster may be starting, with the error that follows if it does not. */
+export type OnWaiting = (reason: QdfsError, map?: ClusterMap) => void;
+
 export class MapHolder {
+  onWaiting: OnWaiting | undefined;
   readonly #servers: ControlServers;
   readonly #addresses: readonly string[];
   readonly #cache: MapCache;
@@ -139,16 +143,21 @@ export class MapHolder {
       if (await this.#askAll(this.#addresses, () => this.#othersIn(cached), leftMs, causes)) return;
       const refusal = this.#tooOld ?? this.#denied;
       if (refusal !== undefined) throw refusal;
-      if (clock.monotonicMs() + RETRY_MAX_MS >= deadlineMs) break; // until then, a server that refuses may just be starting
+      const failure = this.#unreachable(causes, (await cached) !== undefined);
+      if (clock.monotonicMs() + RETRY_MAX_MS >= deadlineMs) throw failure; // until then, the server may just be starting
+      this.onWaiting?.(failure);
       await sleep(timers, RETRY_MAX_MS);
     }
+  }
+
+  #unreachable(causes: ReadonlyMap<string, string>, isKnown: boolean): QdfsError {
     // The message of a transport repeats the address.
     const causeOf = (address: string) => causes.get(address)?.replace(`no server answers at ${address}: `, "") ?? "no answer";
     const shown = this.#addresses.map((address) => `${address}: ${causeOf(address)}`).join("; ");
-    throw new QdfsError(
+    return new QdfsError(
       "CLUSTER_UNREACHABLE",
       `no server of the cluster answers (${shown}). Is it running? Give its address with --supernode HOST:PORT or QDFS_SUPERNODE`,
-      { addresses: this.#addresses, causes: Object.fromEntries(causes), isKnown: (await cached) !== undefined },
+      { addresses: this.#addresses, causes: Object.fromEntries(causes), isKnown },
     );
   }
 
@@ -270,6 +279,7 @@ export class MapHolder {
       if (this.map.partitions.length > 0) return this.#touch();
       await this.refresh();
       if (this.map.partitions.length > 0 || clock.monotonicMs() + RETRY_MAX_MS >= this.#firstNodesDeadlineMs) return;
+      this.onWaiting?.(new QdfsError("CLUSTER_WAITING", this.map.waitingFor), this.map);
       await sleep(timers, RETRY_MAX_MS);
     }
   }

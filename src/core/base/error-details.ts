@@ -24,6 +24,8 @@ const COMMON = {
   trace: "string",
   /** The next step that the command line suggests. */
   hint: "string",
+  /** The addresses of the DataNodes that the message names, as a line for people. */
+  legend: "string",
   /** The file or variable with the bad setting, if the message already names it. */
   origin: "string",
 } as const satisfies Fields;

@@ -1,8 +1,10 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { requireUnusedName } from "../../../core/cluster/accounts.ts";
+import { nodesAt, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import type { Account } from "../../../core/wire/messages.ts";
 import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -101,8 +103,12 @@ class TokenRevokeCommand extends ClientCommand {
   readonly name = Option.String({ name: "NAME" });
 
   override async run(output: Output): Promise<Exit> {
-    const { name } = this;
-    if ((await this.withClient((client) => revoke(client, name))) === "datanode") {
+    const { name, role } = await this.withClient(async (client) => {
+      const isNode = nodesAt(client.map, this.name).length > 0;
+      const name = isNode ? nodeName(parseNodeSelector(this.name)(client.map)) : this.name;
+      return { name, role: await revoke(client, name) };
+    });
+    if (role === "datanode") {
       const { token } = await this.withClient((client) => newToken(client, this.addresses(), forDataNodes()));
       output.row(
         { name, token },

@@ -1,8 +1,9 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/client.ts";
 import { Exit } from "../../../core/base/errors.ts";
-import { type NodeNumber, nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
+import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { LeaveStep, NodeState } from "../../../core/wire/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
@@ -29,8 +30,9 @@ export class AdmitCommand extends ClientCommand {
   readonly node = Option.String({ name: "NODE" });
 
   override async run(output: Output): Promise<Exit> {
-    const number = nodeNamed(this.node);
+    const select = parseNodeSelector(this.node);
     return await this.withClient(async (client) => {
+      const number = select(client.map);
       await client.leave({ node: number, step: LeaveStep.VOUCH, dryRun: false, acceptLoss: false });
       const name = nodeName(number);
       const address = await this.#servedAt(client, number);

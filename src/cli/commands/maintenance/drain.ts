@@ -1,9 +1,10 @@
 import { Command, Option } from "clipanion";
 import { drained } from "../../../client/admin/goals.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
-import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
+import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
 import { formatLeavePlan, leaveProgress, leaveRow } from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
@@ -42,11 +43,12 @@ export class DrainCommand extends ClientCommand {
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    const number = nodeNamed(this.node);
-    const name = nodeName(number);
+    const select = parseNodeSelector(this.node);
     const step = this.cancel ? LeaveStep.CANCEL : LeaveStep.DRAIN;
     if (this.cancel && this.noWait) throw new QdfsError("BAD_USAGE", "--cancel never waits: leave out --no-wait");
     return await this.withClient(async (client) => {
+      const number = select(client.map);
+      const name = nodeName(number);
       const leave = (dryRun: boolean) => client.leave({ node: number, step, dryRun, acceptLoss: false });
       if (!this.cancel) {
         await leave(true); // the other refusals come first, because more room would not lift them

@@ -1,12 +1,13 @@
 import { Command, Option } from "clipanion";
 import { replaced } from "../../../client/admin/goals.ts";
 import { Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
-import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { parseSuperNodeName, superNodeName } from "../../../core/cluster/map/supernodes.ts";
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../../core/cluster/membership/machines.ts";
+import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
 import {
@@ -67,13 +68,14 @@ export class RemoveCommand extends ClientCommand {
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    if (/^sn/i.test(this.node)) return await this.#removeSuperNode(output);
-    const number = nodeNamed(this.node);
-    const name = nodeName(number);
+    if (/^sn[^:]*$/i.test(this.node)) return await this.#removeSuperNode(output);
+    const select = parseNodeSelector(this.node);
     const step = this.dead ? LeaveStep.REMOVE_DEAD : LeaveStep.REMOVE;
     if (!this.dead && (this.acceptLoss || this.noWait))
       throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait need --dead");
     return await this.withClient(async (client) => {
+      const number = select(client.map);
+      const name = nodeName(number);
       const before = client.map;
       // Giving up a lost disk can end an outage, so a lack of room does not prevent it.
       if (this.dead) await checkRoom(client, output, (map) => withStanding(map, number, Standing.DEAD), { onlyWarn: true });

@@ -10,11 +10,12 @@ import {
   untilSuperNodesUp,
 } from "../../../client/admin/replace.ts";
 import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
-import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { andList } from "../../../core/base/text.ts";
-import { formatCopies } from "../../../core/base/units.ts";
+import { formatCopies, isAddress } from "../../../core/base/units.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { accountsOf, machineOf, superNodesOn } from "../../../core/cluster/membership/machines.ts";
+import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { lastAddressOf } from "../../../core/cluster/membership/replacement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
@@ -64,9 +65,10 @@ export class ReplaceCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { name, dryRun, acceptLoss } = this;
     const names = [name, ...this.moreNames];
-    const targets = names.map(targetOf);
+    const selectors = names.map(parseTarget);
     const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
     return await this.withClient(async (client) => {
+      const targets = selectors.map((select) => select(client.map));
       const ports = { client, runtime: realRuntime("quiet") };
       const before = await client.examine(0, 1);
       await this.#rebuildSuperNode(output, before, targets);
@@ -126,10 +128,12 @@ export class ReplaceCommand extends ClientCommand {
 }
 
 /** @throws QdfsError BAD_USAGE */
-function targetOf(name: string): Target {
+function parseTarget(name: string): (map: ClusterMap) => Target {
   if (/^sn-\d+$/.test(name))
     throw new QdfsError("BAD_USAGE", "a SuperNode is replaced with the disk or the machine that it was on: name one of those");
-  return /^dn-\d+$/.test(name) ? { node: nodeNamed(name) } : { machine: name };
+  if (!/^dn-\d+$/.test(name) && !isAddress(name)) return () => ({ machine: name });
+  const select = parseNodeSelector(name);
+  return (map) => ({ node: select(map) });
 }
 
 function formatReplaced(failed: Node, status: StatusReply): string {

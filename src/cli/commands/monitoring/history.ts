@@ -1,7 +1,8 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
-import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { parseDuration } from "../../../core/base/units.ts";
+import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { HISTORY_COLUMNS, historyRows } from "../../../core/views/history.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { type Output, table } from "../../output/output.ts";
@@ -33,8 +34,9 @@ export class HistoryCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const spanMs = parseDuration(this.since ?? SINCE_DEFAULT);
-    const node = this.node === undefined ? 0 : nodeNamed(this.node);
+    const select = this.node === undefined ? undefined : parseNodeSelector(this.node);
     return await this.withClient(async (client) => {
+      const node = select?.(client.map) ?? 0;
       const reply = await client.history({ spanMs, nodes: node !== 0 });
       const series = reply.series.find((one) => one.node === node);
       if (series === undefined) throw new QdfsError("NOT_FOUND", `the SuperNode has not heard of ${nodeName(node)} lately`);

@@ -27,6 +27,16 @@ const VALUES = [
       secure cluster is named by a token instead.`,
   },
   {
+    name: "NODE",
+    text: `a DataNode, also after --node: its name, as in dn-2, or its address as \`qdfs nodes\` shows it. The port alone is enough
+      if only one DataNode has it, except for \`qdfs replace\` and \`qdfs token revoke\`.`,
+  },
+  {
+    name: "PATH[@V]",
+    text: `logo@2 is version 2 of logo, or else the file called logo@2. If both exist, a warning says so, and logo@2@1 is version 1
+      of that file. Commands that take no version, such as rm, mv and put, always mean the file.`,
+  },
+  {
     name: "exact%:/NAME",
     text: `how \`qdfs ls\` shows a name with control characters, or with characters that change the direction of text. They are
       encoded as in a URL (%0A is a line break, %25 is %). Every command takes the name in this form.`,
