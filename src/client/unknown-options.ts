@@ -66,7 +66,7 @@ export function warnOfUnknown<Options extends object | undefined>(method: keyof 
     const problem = `qdfs: ${method} has no option ${JSON.stringify(name)}`;
     if (warned.has(problem) || warned.size >= WARNINGS_MAX) continue;
     warned.add(problem);
-    process.emitWarning(`${problem}. Its options are: ${known.join(", ")}`, { code: "QDFS_UNKNOWN_OPTION" });
+    process.emitWarning(`${problem}. Its options are: ${known.join(", ")}`, "QdfsWarning");
   }
   return options;
 }

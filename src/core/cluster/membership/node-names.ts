@@ -14,7 +14,7 @@ const SHOWN_MAX = 12;
 export type NodeSelector = (map: ClusterMap) => NodeNumber;
 
 /**
- * Parses `dn-2`, `2`, `HOST:PORT` or `PORT`. A name need not be in the map. A number is a port only if no DataNode has ever had it.
+ * Parses `dn-2`, `2`, `HOST:PORT` or `PORT`. A name need not be in the map. A number is a port only if no DataNode ever had it.
  * @throws QdfsError BAD_USAGE
  */
 export function parseNodeSelector(text: string): NodeSelector {
