@@ -1,5 +1,8 @@
 /** What `npm test`, `npm run test:unit` and `npm run test:all` share in how they call `bun test`. */
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 import { ROOT } from "./repository.ts";
+import { TestProgress } from "./test-progress.ts";
 
 /** How long each test file took in `npm test`. Bun starts the slowest files first. */
 export const TIMINGS = "test/timings.json";
@@ -10,15 +13,32 @@ export const TIMINGS = "test/timings.json";
  */
 export const TEST_ENGINE_ENV = { BUN_JSC_useWasmFastMemory: "0" } as const;
 
+/** How long to wait for the end of the report after `bun test` has exited. A process that a test left may hold the pipe open. */
+const REPORT_END_MS = 5_000;
+
 /** Runs a command in the repository with the output of this process, and resolves with its exit code. */
-export function exitCodeOf(command: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<number> {
-  const child = Bun.spawn([...command], { cwd: ROOT, env: { ...process.env, ...env }, stdio: ["ignore", "inherit", "inherit"] });
+export function exitCodeOf(command: readonly string[]): Promise<number> {
+  return supervise(Bun.spawn([...command], { cwd: ROOT, stdio: ["ignore", "inherit", "inherit"] }));
+}
+
+/** Passes signals on to the child, and resolves with its exit code. */
+function supervise(child: Bun.Subprocess): Promise<number> {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));
   return child.exited;
 }
 
+async function printProgress(report: ReadableStream<Uint8Array>): Promise<void> {
+  const progress = new TestProgress();
+  const startMs = performance.now();
+  for await (const line of createInterface({ input: Readable.from(report) }))
+    process.stderr.write(progress.textFor(line, performance.now() - startMs));
+}
+
 /** Runs `bun test` with these arguments, and resolves with its exit code. `binary` is the executable under test. */
-export function runTests(args: readonly string[], { workers, binary }: { workers: number; binary: string }): Promise<number> {
+export async function runTests(
+  args: readonly string[],
+  { workers, binary }: { workers: number; binary: string },
+): Promise<number> {
   const flags = [
     // The timeout only ends a test that hangs. A slow machine must not fail a test.
     "--timeout=600000",
@@ -27,5 +47,15 @@ export function runTests(args: readonly string[], { workers, binary }: { workers
     "--no-isolate",
     `--parallel=${workers}`,
   ];
-  return exitCodeOf([process.execPath, "test", ...flags, ...args], { ...TEST_ENGINE_ENV, QDFS_BIN: binary });
+  const child = Bun.spawn([process.execPath, "test", ...flags, ...args], {
+    cwd: ROOT,
+    env: { ...process.env, ...TEST_ENGINE_ENV, QDFS_BIN: binary },
+    stdio: ["ignore", "inherit", "pipe"],
+  });
+  const printed = printProgress(child.stderr);
+  const exitCode = await supervise(child);
+  await Promise.race([printed, Bun.sleep(REPORT_END_MS)]);
+  // The caller exits next, which would drop what a slow reader has not taken yet.
+  await new Promise((flushed) => process.stderr.write("\n", flushed));
+  return exitCode;
 }
