@@ -12,7 +12,7 @@ export const TLS = 0x16;
 const CONNECTIONS_MAX = 8_192;
 
 /** Creates a server that passes each connection to `begin` with its first bytes. `begin` must clear the socket's timeout. */
-export function peekingServer(begin: (socket: Socket, first: Buffer) => void): Server {
+export function peekingServer(begin: (socket: Socket, first: Buffer) => void, timeoutMs: number = CONNECT_MS): Server {
   const slots = new OpenLimit(
     "connections",
     Math.min(CONNECTIONS_MAX, Math.floor((descriptorLimit() ?? Number.POSITIVE_INFINITY) / 4)),
@@ -25,7 +25,7 @@ export function peekingServer(begin: (socket: Socket, first: Buffer) => void): S
       return;
     }
     socket.once("close", () => slots.leave(from));
-    socket.setTimeout(CONNECT_MS, () => socket.destroy());
+    socket.setTimeout(timeoutMs, () => socket.destroy());
     socket.once("data", (first: Buffer) => begin(socket, first));
   });
 }

@@ -1,8 +1,10 @@
 /** The clients with which the service Files acts for its callers. */
 
 import type { Client } from "../../client/client.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { assert, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Cancel, Timers } from "../../core/ports.ts";
+import { takeSlot } from "./take-slot.ts";
 
 /** Each credential has its own connections to the DataNodes. */
 export const CREDENTIALS_MAX = 32;
@@ -23,6 +25,8 @@ export class Clients {
   readonly #connected = new Map<ClientKind, Promise<Client>>();
   /** By delegation, the least recently used first. */
   readonly #delegates = new Map<string, Delegate>();
+  /** Each delegate that has calls in progress holds one slot. */
+  readonly #busy = new Semaphore(CREDENTIALS_MAX);
   #isClosed = false;
 
   constructor(connect: (kind: ClientKind) => Promise<Client>, timers: Timers) {
@@ -31,17 +35,16 @@ export class Clients {
   }
 
   /** Runs `work` with a client that has the rights of the delegation. @throws QdfsError OVERLOADED, CLUSTER_UNREACHABLE */
-  async use<T>(delegation: string | undefined, work: (client: Client) => Promise<T>): Promise<T> {
+  async use<T>(delegation: string | undefined, signal: AbortSignal, work: (client: Client) => Promise<T>): Promise<T> {
     if (delegation === undefined) return await work(await this.#client("anonymous"));
-    const delegate = this.#delegate(await this.#client("server"), delegation);
-    delegate.cancelClose?.();
-    delegate.calls += 1;
+    const delegate = await this.#enter(delegation, signal);
     try {
       return await work(delegate.client);
     } catch (error) {
       throw explainOldServer(error);
     } finally {
       delegate.calls -= 1;
+      if (delegate.calls === 0) this.#busy.give();
       if (delegate.calls === 0 && !this.#isClosed)
         delegate.cancelClose = this.#timers.after(IDLE_MS, () => this.#drop(delegation));
     }
@@ -54,7 +57,7 @@ export class Clients {
   }
 
   #client(kind: ClientKind): Promise<Client> {
-    if (this.#isClosed) throw new QdfsError("SHUTTING_DOWN", "the server is stopping");
+    this.#requireOpen();
     let client = this.#connected.get(kind);
     if (client === undefined) {
       client = this.#connect(kind);
@@ -64,10 +67,30 @@ export class Clients {
     return client;
   }
 
+  /** Counts a new call of the delegation. It waits while too many other delegations have calls in progress. */
+  async #enter(delegation: string, signal: AbortSignal): Promise<Delegate> {
+    const server = await this.#client("server");
+    const isBusy = (): boolean => (this.#delegates.get(delegation)?.calls ?? 0) > 0;
+    if (!isBusy() && !this.#busy.take()) {
+      await takeSlot(this.#busy, this.#timers, signal, `this server is busy with ${CREDENTIALS_MAX} other credentials`);
+      // Meanwhile, another call may have taken a slot for the same delegation.
+      if (isBusy() || this.#isClosed) this.#busy.give();
+      this.#requireOpen();
+    }
+    const delegate = this.#delegate(server, delegation);
+    delegate.cancelClose?.();
+    delegate.calls += 1;
+    return delegate;
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw new QdfsError("SHUTTING_DOWN", "the server is stopping");
+  }
+
   #delegate(server: Client, delegation: string): Delegate {
     if (!this.#delegates.has(delegation) && this.#delegates.size >= CREDENTIALS_MAX) {
       const [idle] = [...this.#delegates].find(([, { calls }]) => calls === 0) ?? [];
-      if (idle === undefined) throw new QdfsError("OVERLOADED", `this server is busy with ${CREDENTIALS_MAX} other credentials`);
+      assert(idle !== undefined, "a delegate is idle, because the caller holds one of the slots");
       this.#drop(idle);
     }
     const delegate = this.#delegates.get(delegation) ?? { client: server.onBehalfOf(delegation), calls: 0 };

@@ -111,7 +111,7 @@ export class FrontEnd implements FilesFrontEnd {
     const path = given.startsWith("/") ? given : `/${given.replace(LEADING_DOTS, "")}`;
     const event = { what: `Files/${method}`, path, isRead: !CHANGES.includes(method) };
     try {
-      const change = await this.#clients.use(delegation, (client) => {
+      const change = await this.#clients.use(delegation, call.stream.signal, (client) => {
         call.stream.signal.throwIfAborted();
         return work(new FileOperations(client, path, `grpc@${caller.address}`));
       });

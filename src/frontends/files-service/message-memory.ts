@@ -1,10 +1,10 @@
 /** Limits the memory for the messages of Files. The client limits that for chunks. */
 
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { QdfsError } from "../../core/base/errors.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
-import { CHUNK_MEMORY_WAIT_MS, MESSAGE_BYTES_MAX, MIB } from "../../core/limits.ts";
+import { MESSAGE_BYTES_MAX, MIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
+import { takeSlot } from "./take-slot.ts";
 
 /** gRPC copies a message once, and its size is not known before it has arrived. */
 const SLOT_BYTES = 2 * MESSAGE_BYTES_MAX;
@@ -22,12 +22,8 @@ export class MessageMemory {
 
   /** Runs `work` with room for one message, which it may release early. @throws QdfsError OVERLOADED, or the signal's reason */
   async hold<T>(signal: AbortSignal, work: (release: () => void) => Promise<T>): Promise<T> {
-    signal.throwIfAborted();
-    const { granted, cancel } = this.#slots.request(1, this.#timers, CHUNK_MEMORY_WAIT_MS);
-    signal.addEventListener("abort", cancel);
-    let isHeld = await granted;
-    signal.removeEventListener("abort", cancel);
-    if (!isHeld) throw signal.reason ?? new QdfsError("OVERLOADED", "this server has no free memory for another transfer");
+    await takeSlot(this.#slots, this.#timers, signal, "this server has no free memory for another transfer");
+    let isHeld = true;
     const release = (): void => {
       if (isHeld) this.#slots.give();
       isHeld = false;

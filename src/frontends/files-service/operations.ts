@@ -31,7 +31,7 @@ export interface OpenedFile {
   /** The size of the requested range. */
   readonly sizeBytes: number;
   /** Each piece is overwritten once the next one is requested. */
-  readonly body: AsyncIterable<Uint8Array>;
+  readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
 /** The operations of one call. */
@@ -77,6 +77,8 @@ export class FileOperations {
     const { offset, length } = request;
     const found = await this.#client.get(this.#path, readOptionsOf(request));
     const sizeBytes = Math.min(found.version.sizeBytes - offset, length || Number.POSITIVE_INFINITY);
+    // A client that resumes a download may have all of the file already.
+    if (sizeBytes === 0) return { reply: this.#replyOf(found), sizeBytes, body: [] };
     const isWhole = sizeBytes === found.version.sizeBytes;
     const { passingBody } = isWhole ? found : found.withRange({ start: offset, end: offset + Math.max(1, sizeBytes) - 1 });
     return { reply: this.#replyOf(found), sizeBytes, body: passingBody };

@@ -1,10 +1,13 @@
 /** The limits that users meet, with the values of the source. Most others only bound queues and caches. */
+import { CLIENT_PING_TIMEOUT_MS } from "../../adapters/transport/grpc/options.ts";
+import { MESSAGE_TIMEOUT_MS } from "../../adapters/transport/grpc/pulled-call.ts";
 import { formatCount, formatDuration, formatRoundSize } from "../../core/base/units.ts";
 import {
   ACCOUNTS_MAX,
   ARCHIVED_RANGES_MAX,
   ATTACHED_POLICIES_MAX,
   CHUNK_BYTES_DEFAULT,
+  CHUNK_MEMORY_WAIT_MS,
   CHUNKS_MAX,
   EVENTS_KEPT_MAX,
   FILE_BYTES_MAX,
@@ -31,6 +34,8 @@ import {
   USERS_MAX,
   ZONE_CHARS_MAX,
 } from "../../core/limits.ts";
+import { CREDENTIALS_MAX } from "../../frontends/files-service/clients.ts";
+import { UNARY_BYTES_MAX } from "../../frontends/files-service/front-end.ts";
 import { S3_HEADERS_MAX } from "../../frontends/s3/connections.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 
@@ -63,6 +68,13 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "how long a connection may be idle": time(S3_IDLE_MS),
     "how long a request waits for memory before it gets SlowDown": time(REQUEST_MEMORY_WAIT_MS),
     "with N = 1, how long a request waits for a DataNode that does not answer": time(S3_SOLE_REPLICA_MS),
+  },
+  gRPC: {
+    "the content of a `Put` or `Get`; larger files need streams": `${count(UNARY_BYTES_MAX)} bytes`,
+    "credentials with calls in progress at one server; calls with further credentials wait": count(CREDENTIALS_MAX),
+    "how long a call waits for memory or for other credentials before it gets RESOURCE_EXHAUSTED": time(CHUNK_MEMORY_WAIT_MS),
+    "how long a client may take to send or read one message": time(MESSAGE_TIMEOUT_MS),
+    "how long a client may take to answer a keepalive ping": time(CLIENT_PING_TIMEOUT_MS),
   },
   Clusters: {
     "copies of a file (N)": count(REPLICAS_MAX),

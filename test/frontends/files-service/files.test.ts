@@ -156,6 +156,15 @@ describe("in an open cluster", () => {
     expect(large.subarray(-UNARY_BYTES_MAX).equals(tail.content)).toBe(true);
   });
 
+  test.each([0, 5, 100_000])("a read at the end of a file of %d bytes returns its version and no content", async (sizeBytes) => {
+    const path = `/resumed-${sizeBytes}`;
+    await files.call("Put", { path, content: randomBytes(sizeBytes) });
+    const empty = { file: { version: 1, sizeBytes }, content: Buffer.of() };
+    expect(await files.call("Get", { path, offset: sizeBytes, length: 10 })).toMatchObject(empty);
+    expect(await files.getStream({ path, offset: sizeBytes })).toMatchObject([empty]);
+    expect(await endOf(files.getStream({ path, offset: sizeBytes + 1 }))).toBe("INVALID_ARGUMENT refused");
+  });
+
   test("a stream that is cut or malformed stores nothing", async () => {
     const first = { file: { path: "/cut" }, content: randomBytes(200_000) };
     const { stream, reply } = files.upload();
@@ -174,7 +183,7 @@ describe("in an open cluster", () => {
     ["Put", { path: "a", ifAbsent: true, ifVersion: 1 }],
     ["Put", { path: "a", ifVersionId: "1" }],
     ["Put", { path: "a", contentType: "x".repeat(100_000) }],
-    ["Get", { path: "first", offset: 5 }],
+    ["Get", { path: "first", offset: 6 }],
     ["Get", { path: "first", version: "18446744073709551615" }],
     ["List", { datanode: "nobody" }],
   ] as const)("a bad request of %s is refused (%#)", async (method, request) => {
@@ -292,11 +301,12 @@ describe("in a secure cluster", () => {
     expect(await endOf(files.call("Get", { path: "/first" }))).toBe("UNAUTHENTICATED refused");
   });
 
-  test("idle credentials make room for new ones", async () => {
-    for (let at = 0; at <= CREDENTIALS_MAX; at += 1) {
+  test("more credentials than a server keeps are all served, even if they arrive together", async () => {
+    const read = async () => {
       using files = open(derived(cluster.admin));
-      await files.call("Get", { path: "/first" });
-    }
+      expect(await files.call("Get", { path: "/first" })).toMatchObject({ content });
+    };
+    await Promise.all(Array.from({ length: CREDENTIALS_MAX + 8 }, read));
   });
 
   test("while plain connections are allowed, they cannot carry a credential", async () => {

@@ -12,9 +12,16 @@ import {
 import { MESSAGE_BYTES_MAX } from "../../../core/limits.ts";
 import type { Link } from "../links.ts";
 
-/** The time between pings on a gRPC connection, and how long to wait for the answer before it is closed. */
+/** The time between pings on a gRPC connection. */
 const KEEPALIVE_MS = 10_000;
-const KEEPALIVE_TIMEOUT_MS = 5_000;
+/** How long our own channels wait for a server to answer a ping. */
+const SERVER_PING_TIMEOUT_MS = 5_000;
+/**
+ * How long a server waits for a client to answer a ping. The ping queues behind the replies in the socket's buffers, which can be
+ * megabytes on a slow line. This timeout only frees dead connections: servers watch each other over their HTTP ports, and a
+ * stalled call of Files ends earlier (pulled-call.ts).
+ */
+export const CLIENT_PING_TIMEOUT_MS = 600_000;
 
 // We report errors ourselves. grpc-js would also print them to stderr.
 setLogVerbosity(logVerbosity.NONE);
@@ -29,7 +36,7 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   "grpc-node.max_session_memory": SESSION_MEMORY_MAX,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.keepalive_time_ms": KEEPALIVE_MS,
-  "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
+  "grpc.keepalive_timeout_ms": SERVER_PING_TIMEOUT_MS,
   // Each channel has its own connection, so that it never inherits a backoff or a half-dead connection.
   "grpc.use_local_subchannel_pool": 1,
   // Only the register protocol decides whether a request is sent again.
@@ -45,7 +52,7 @@ export const SERVER_OPTIONS: ServerOptions = {
   "grpc-node.max_session_memory": SESSION_MEMORY_MAX,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.keepalive_time_ms": KEEPALIVE_MS,
-  "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
+  "grpc.keepalive_timeout_ms": CLIENT_PING_TIMEOUT_MS,
 };
 
 /** Creates a client for the gRPC port at `address`. It uses TLS only if `link` has TLS options. */

@@ -10,6 +10,8 @@ import { SERVER_HEADER } from "../server-hints.ts";
 
 /** The first bytes of each HTTP/2 connection (RFC 9113 section 3.4). No HTTP/1 request begins like this. */
 const HTTP2 = "PRI ";
+/** How long a new connection may be silent. gRPC libraries allow as much for connecting, which covers several lost packets. */
+const HANDSHAKE_MS = 20_000;
 
 export interface GrpcPortOptions {
   readonly host: string;
@@ -17,13 +19,15 @@ export interface GrpcPortOptions {
   /** `HOST:PORT` of the HTTP port, or `:PORT` on the host that the client used. Undefined: there is none. */
   readonly http: string | undefined;
   readonly gate: Gate | undefined;
+  /** Replaces the gate's certificate. */
+  readonly certificate?: string | undefined;
   /** Receives each gRPC connection, and owns it from then on. */
   readonly grpc: (socket: Socket) => void;
 }
 
 /** Starts listening on the gRPC port. Rejects with the operating system's error. */
-export async function listenForGrpc({ host, port, http, gate, grpc }: GrpcPortOptions): Promise<Server> {
-  const begin = gate && securely(gate, grpc);
+export async function listenForGrpc({ host, port, http, gate, certificate, grpc }: GrpcPortOptions): Promise<Server> {
+  const begin = gate && securely(certificate ?? gate.tls.cert, gate.tls.key, grpc);
   const server = peekingServer((socket, first) => {
     if (begin !== undefined && first[0] === TLS) {
       begin(socket, first);
@@ -44,7 +48,7 @@ export async function listenForGrpc({ host, port, http, gate, grpc }: GrpcPortOp
     grpc(socket);
     socket.unshift(first);
     socket.resume();
-  });
+  }, HANDSHAKE_MS);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen({ host, port }, resolve);
@@ -53,8 +57,7 @@ export async function listenForGrpc({ host, port, http, gate, grpc }: GrpcPortOp
 }
 
 /** Passes a connection on after its TLS handshake. `first`: what was already read from it. */
-function securely(gate: Gate, grpc: (socket: Socket) => void): (socket: Socket, first: Buffer) => void {
-  const { cert, key } = gate.tls;
+function securely(cert: string, key: string, grpc: (socket: Socket) => void): (socket: Socket, first: Buffer) => void {
   const secureContext = createSecureContext({ cert, key, minVersion: "TLSv1.3" });
   return (socket, first) => {
     socket.pause();

@@ -10,7 +10,7 @@ import type { Timers } from "../../../core/ports.ts";
 import type { Status } from "./status.ts";
 
 /** How long a client may take to send or to read one message. */
-const MESSAGE_TIMEOUT_MS = 60_000;
+export const MESSAGE_TIMEOUT_MS = 60_000;
 /** How many buffers of its size a message leaves to the garbage collector. */
 const COPIES = 2;
 

@@ -14,6 +14,7 @@ import { SessionHost } from "../session/host.ts";
 import type { ServerWire, SessionService } from "../session/wire.ts";
 import { admit, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
 import { addControlService } from "./control.ts";
+import { dropDistantDeadlines } from "./distant-deadlines.ts";
 import { FILES_SERVICE, type FilesFrontEnd, FilesService } from "./files.ts";
 import { Health } from "./health.ts";
 import { methodDefinition, SERVER_OPTIONS } from "./options.ts";
@@ -37,6 +38,8 @@ export interface GrpcServerOptions {
   readonly http?: string;
   /** Set in a secure cluster, where gRPC requires TLS and authentication. */
   readonly gate?: Gate | undefined;
+  /** A certificate for the gate's key, in PEM, which this port presents instead of the gate's own. */
+  readonly certificate?: string | undefined;
 }
 
 type Stream = ServerDuplexStream<Buffer, Buffer>;
@@ -89,8 +92,9 @@ export class GrpcServer {
    * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed)
    */
   async start(): Promise<string> {
-    const { host, port, http, gate } = this.#options;
+    const { host, port, http, gate, certificate } = this.#options;
     const { injectConnection } = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    dropDistantDeadlines(this.#server);
     const grpc = (socket: Socket): void => {
       if (socket instanceof TLSSocket) {
         const peer = `${socket.remoteAddress}:${socket.remotePort}`;
@@ -102,7 +106,7 @@ export class GrpcServer {
       injectConnection(socket);
     };
     try {
-      this.#port = await listenForGrpc({ host, port, http, gate, grpc });
+      this.#port = await listenForGrpc({ host, port, http, gate, certificate, grpc });
     } catch (error) {
       throw listenFailure(error, host, port);
     }
@@ -122,6 +126,7 @@ export class GrpcServer {
 
   /** Finishes the calls of Files. Call this before the rest of the server drains, because they need its HTTP port. */
   async drainFiles(): Promise<void> {
+    this.#health.setServing(false);
     await this.#files?.drain(DRAIN_MS / 4);
   }
 
