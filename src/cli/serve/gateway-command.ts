@@ -19,7 +19,9 @@ import type { LogFlags } from "./server-runtime.ts";
 import { ServiceCommand } from "./service-command.ts";
 
 export abstract class GatewayCommand extends ServiceCommand {
-  readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
+  readonly region = Option.String("--region", {
+    description: `NAME region that is reported to clients, which may use any (default: ${REGION_DEFAULT})`,
+  });
   readonly domain = Option.String("--domain", {
     description: "NAME also accept virtual-hosted-style requests to BUCKET.NAME; separate several names with commas",
   });
@@ -58,7 +60,7 @@ export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
 export type GatewaySettings = Pick<
   S3Options,
   | "region"
-  | "requiredRegion"
+  | "configuredRegion"
   | "domain"
   | "tls"
   | "corsOrigins"
@@ -87,7 +89,7 @@ export function gatewaySettingsOf({
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
   return {
     region: region ?? REGION_DEFAULT,
-    requiredRegion: region,
+    configuredRegion: region,
     domain,
     tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),

@@ -37,7 +37,6 @@ export async function parsePostForm(
   source: AsyncIterable<Uint8Array>,
   secrets: Secrets,
   nowMs: number,
-  region?: string,
 ): Promise<PostForm> {
   const type = request.headers.get("content-type") ?? "";
   const [, quoted, bare] = /^multipart\/form-data\s*;.*\bboundary=(?:"([^"]{1,70})"|([^\s;,"]{1,70}))/i.exec(type) ?? [];
@@ -53,7 +52,7 @@ export async function parsePostForm(
   // The signature does not cover the query, which could select another operation. So it is dropped.
   const put = { ...request, method: "PUT", key, query: new Map<string, string>(), repeated: [], headers: fields };
   const policy = fields.get("policy");
-  const signed = policy === undefined ? undefined : checkSigned(policy, fields, secrets, region);
+  const signed = policy === undefined ? undefined : checkSigned(policy, fields, secrets);
   const range = policy === undefined ? undefined : checkPolicy(policy, fields, request.bucket, nowMs);
   // In a form, tags are XML. The policy applies to the field as it was sent.
   const tagging = fields.get("tagging");
@@ -102,7 +101,7 @@ export function formAnswer({ request: { path, bucket, key, headers } }: PostForm
   return { status: status === "200" ? 200 : 204, location, body: "" };
 }
 
-function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets, region?: string): Signed {
+function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets): Signed {
   const token = fields.get(SESSION_TOKEN);
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {
@@ -116,7 +115,7 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
       `A signed policy needs the algorithm ${ALGORITHM}, a credential, a date and a signature.`,
     );
   }
-  const signer = signerOf({ credential, date, signature, fault: "InvalidArgument", token }, secrets, region);
+  const signer = signerOf({ credential, date, signature, fault: "InvalidArgument", token }, secrets);
   checkSignature(signer.sign(policy), signature);
   const signedAtMs = timeOf({ date, fault: "InvalidArgument" });
   return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, authType: "POST", signedAtMs };

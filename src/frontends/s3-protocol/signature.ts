@@ -53,17 +53,11 @@ const NOT_VALID_YET = "Request is not valid yet";
  * Like `verifySignature`, at the signing time (P59). A request may also be dated by the cluster time or by this machine's own
  * clock, because either may be the right one. A link that has expired by the signing time gets no such second chance.
  */
-export function verifySignatureNow(
-  request: S3Request,
-  secrets: Secrets,
-  clock: Clock,
-  region?: string,
-  stsBody?: string,
-): Signed | undefined {
+export function verifySignatureNow(request: S3Request, secrets: Secrets, clock: Clock, stsBody?: string): Signed | undefined {
   let firstError: unknown;
   for (const nowMs of [signingTimeMs(clock), clock.wallMs(), systemTimeMs(clock)]) {
     try {
-      return verifySignature(request, secrets, nowMs, region, stsBody);
+      return verifySignature(request, secrets, nowMs, stsBody);
     } catch (error) {
       if (!isMisdated(error)) throw error;
       firstError ??= error;
@@ -77,18 +71,11 @@ function isMisdated(error: unknown): boolean {
 }
 
 /**
- * Undefined: the request is anonymous. `region`: the only region that a client may use. By default, any is accepted.
- * With "", the client must name none, as the clients of the admin API do.
+ * Undefined: the request is anonymous. Every region is accepted, also the empty one, because a cluster has no regions.
  * `stsBody`: the body of a request to STS, whose clients sign its hash without sending that.
  * @throws S3Error if the signature is wrong, malformed or expired
  */
-export function verifySignature(
-  request: S3Request,
-  secrets: Secrets,
-  nowMs: number,
-  region?: string,
-  stsBody?: string,
-): Signed | undefined {
+export function verifySignature(request: S3Request, secrets: Secrets, nowMs: number, stsBody?: string): Signed | undefined {
   const { headers, query } = request;
   const isPresigned = query.has("X-Amz-Signature") || query.has("X-Amz-Algorithm");
   if ((isPresigned || query.has("AWSAccessKeyId")) && headers.has("authorization")) {
@@ -104,7 +91,7 @@ export function verifySignature(
   if (isPresigned) checkExpiry(claim, query, nowMs);
   else checkSkew(claim.date, timeOf(claim), nowMs);
   const token = headers.get(SESSION_TOKEN) ?? query.get("X-Amz-Security-Token");
-  const signer = signerOf({ ...claim, token, service: stsBody === undefined ? "s3" : "sts" }, secrets, region);
+  const signer = signerOf({ ...claim, token, service: stsBody === undefined ? "s3" : "sts" }, secrets);
   checkSignedHeaders(headers, claim.signedHeaders);
 
   const textOf = (kind: string, lines: readonly string[]) => [kind, claim.date, signer.scope, ...lines].join("\n");
@@ -147,20 +134,15 @@ export function contentSha256({ headers, query }: S3Request): string {
 export function signerOf(
   { credential, date, fault, token, service: wanted = "s3" }: PresentedSignature,
   secrets: Secrets,
-  region?: string,
 ): Signer {
   // The access key may have slashes, so the scope is counted from the end.
   const fields = credential.split("/");
-  const [day = "", itsRegion = "", service, end] = fields.splice(-4);
+  const [day = "", region = "", service, end] = fields.splice(-4);
   const accessKey = fields.join("/");
   if (service !== wanted || end !== "aws4_request" || fields.length === 0 || !date.startsWith(`${day}T`)) {
     throw new S3Error(fault, `The credential must be KEY/DATE/REGION/${wanted}/aws4_request, with the date of the request.`);
   }
-  // MinIO's libraries ask STS without a region.
-  if (itsRegion === "" && wanted === "s3" && region !== "") throw new S3Error(fault, "The region is missing.");
-  if (region !== undefined && itsRegion !== region && itsRegion !== "")
-    throw new S3Error(fault, `The region '${itsRegion}' is wrong; expecting '${region}'.`, { Region: region });
-  const scope = [day, itsRegion, service, end].join("/");
+  const scope = [day, region, service, end].join("/");
   const key = signingKey(secretOf(accessKey, secrets, token), scope);
   return { accessKey, scope, sign: (text) => new Bun.CryptoHasher("sha256", key).update(text).digest("hex") };
 }

@@ -5,6 +5,7 @@ import { traffic } from "../../adapters/telemetry/traffic.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
+import { withUsualSpelling } from "../s3-protocol/header-spelling.ts";
 import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
 import { newRecord, type RequestRecord } from "./log/request-record.ts";
 import { requestMemory } from "./request-memory.ts";
@@ -57,9 +58,9 @@ export async function respond(
   if (answer.status < 400) onAccepted();
   onChecked();
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
-  const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
+  const headers = withUsualSpelling({ ...lengthOf(answer, method), ...sendable(answer.headers) });
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
-  response.writeHead(answer.status, isAsked && socket.liftLimits() ? headers : { ...headers, connection: "close" });
+  response.writeHead(answer.status, isAsked && socket.liftLimits() ? headers : { ...headers, Connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
   // The reader of a refused form has stopped halfway. Once it is closed, the body flows only if somebody listens for it.
   if (isStillSending(request)) {

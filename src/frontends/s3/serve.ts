@@ -75,8 +75,8 @@ export interface S3Options {
   readonly addresses: readonly string[];
   /** The region that the gateway reports to clients. */
   readonly region: string;
-  /** The only region that clients may use. By default, any will do, as with MinIO, because it has no meaning here. */
-  readonly requiredRegion?: string | undefined;
+  /** The region that the operator has set, if any. Events in MinIO's format name no other. */
+  readonly configuredRegion?: string | undefined;
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
@@ -214,7 +214,7 @@ interface AssembledGateway extends Resources {
 }
 
 async function assembleGateway(options: S3Options, resources: Resources): Promise<AssembledGateway> {
-  const { addresses, region, requiredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
+  const { addresses, region, configuredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
   const { client, writeAccessLog: access } = resources;
   const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
   if (isSecure && key !== undefined) throw foreignKey();
@@ -231,10 +231,10 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
   const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
   const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
-    new AdminApi({ callers, owners, runtime, requiredRegion, siblings, webhooks: names });
+    new AdminApi({ callers, owners, runtime, siblings, webhooks: names });
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
   const requestLog = (access ?? audit) && new RequestLog(runtime, { access, audit });
-  const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
+  const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, webhooks: names, siblings });
   return { ...resources, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
 }
 

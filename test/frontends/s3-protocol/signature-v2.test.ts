@@ -23,7 +23,7 @@ function outcome(line, headers, stsBody?) {
   const raw = Object.entries({ host: DOMAIN, ...headers }).flatMap(([name, value]) => (value === undefined ? [] : [name, value]));
   const secrets = (key) => (key === "AKEY" ? "secret" : undefined);
   try {
-    return verifySignature(parseRequest(method, target, raw, DOMAIN), secrets, NOW_MS, undefined, stsBody).authType;
+    return verifySignature(parseRequest(method, target, raw, DOMAIN), secrets, NOW_MS, stsBody).authType;
   } catch (error) {
     return error.code;
   }

@@ -56,7 +56,7 @@ function presigned(query = "X-Amz-Expires=60", headers: Readonly<Record<string, 
   return parseRequest("GET", path, ["Host", HOST, ...Object.entries(headers).flat()]);
 }
 
-const verify = (request: S3Request, nowMs = NOW_MS, region?: string) => verifySignature(request, secrets, nowMs, region);
+const verify = (request: S3Request, nowMs = NOW_MS) => verifySignature(request, secrets, nowMs);
 const error = (code: string, message = "") => expect.objectContaining({ code, message: expect.stringContaining(message) });
 
 test("a request may be dated by the cluster time or by the gateway's clock, but a link expires by the cluster time", () => {
@@ -114,18 +114,11 @@ describe("signed headers", () => {
     }
   });
 
-  test("may be bound to one region", () => {
-    expect(verify(signed(), NOW_MS, "eu-1")).toBeDefined();
-    expect(() => verify(signed(), NOW_MS, "eu-2")).toThrow(
-      error("AuthorizationHeaderMalformed", "'eu-1' is wrong; expecting 'eu-2'"),
-    );
-  });
-
   const good = signed().headers.get("authorization") ?? "";
   test.each([
     ["InvalidAccessKeyId", good.replace("AKEY", "BKEY")],
     ["AuthorizationHeaderMalformed", good.replace("/s3/", "/iam/")],
-    ["AuthorizationHeaderMalformed", good.replace("/eu-1/", "//")],
+    ["SignatureDoesNotMatch", good.replace("/eu-1/", "//")],
     ["AuthorizationHeaderMalformed", good.replace("/20260131/", "/20260130/")],
     ["AuthorizationHeaderMalformed", good.replace(/SignedHeaders=\S+/, "")],
     ["InvalidArgument", good.replace("HMAC", "ECDSA")],
@@ -218,7 +211,7 @@ test("the requests of Bun's S3 client are accepted", async () => {
   const seen: string[] = [];
   const server = createServer(async (incoming, answer) => {
     const request = parseRequest(incoming.method ?? "", incoming.url ?? "", incoming.rawHeaders);
-    const who = verifySignature(request, secrets, Date.now(), "eu-1");
+    const who = verifySignature(request, secrets, Date.now());
     const body = await textOf(payloadOf(request, who, incoming).body);
     seen.push([request.method, request.bucket, request.key, request.query.get("prefix"), body].join(" "));
     answer.end();

@@ -39,7 +39,7 @@ export class ShareCommand extends ClientCommand {
     description: "URL endpoint of the gateway (default: AWS_ENDPOINT_URL)",
   });
   readonly region = Option.String("--region", {
-    description: `NAME the region, if the gateway requires one (default: AWS_REGION, then ${REGION_DEFAULT})`,
+    description: `NAME the region for which the link is signed (default: AWS_REGION, then ${REGION_DEFAULT})`,
   });
 
   override async run(output: Output): Promise<Exit> {

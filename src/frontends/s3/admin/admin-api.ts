@@ -48,7 +48,6 @@ interface Parts {
   readonly webhooks: ReadonlySet<string>;
   readonly owners: Owners;
   readonly runtime: Runtime;
-  readonly requiredRegion?: string | undefined;
   readonly siblings?: Siblings | undefined;
 }
 
@@ -63,9 +62,9 @@ export class AdminApi implements AdminEndpoint {
   }
 
   /**
-   * The same paths can name objects in a bucket called minio. A request without a region is an admin call, because S3 clients
-   * always sign with one. Some admin clients do too, so the bucket gets no request whose success they could mistake for that of a
-   * call: no write with a name that a call could have, and no read that this API answers.
+   * The same paths can name objects in a bucket called minio. A request without a region is an admin call, because nearly all S3
+   * clients sign with one. Some admin clients do too, so the bucket gets no request whose success they could mistake for that of
+   * a call: no write with a name that a call could have, and no read that this API answers.
    */
   async claims({ method, path, bucket, headers }: S3Request): Promise<boolean> {
     const authorization = headers.get("authorization") ?? "";
@@ -90,14 +89,13 @@ export class AdminApi implements AdminEndpoint {
     record?: RequestRecord,
     onAccepted?: () => void,
   ): Promise<S3Response> {
-    const { callers, runtime, requiredRegion } = this.#parts;
+    const { callers, runtime } = this.#parts;
     const [, version, name = ""] = PATH.exec(request.path) ?? [];
     // At this status, newer clients repeat the request with version 3.
     if (version !== "3") throw new AdminError("XMinioAdminVersionMismatch", "qdfs supports version 3 of the admin API.");
     const nowMs = signingTimeMs(runtime.clock);
-    const region = WITHOUT_REGION.test(request.headers.get("authorization") ?? "") ? "" : requiredRegion;
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
-      verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, region),
+      verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock),
     );
     recordSigner(record, signer);
     if (signed === undefined || signer === undefined) throw notManager();

@@ -47,7 +47,7 @@ export interface Call extends ClusterAccess {
   /** The region that the gateway reports to clients. */
   readonly region: string;
   /** The region that the operator has set, if any. */
-  readonly requiredRegion?: string | undefined;
+  readonly configuredRegion?: string | undefined;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   readonly readNotifier?: ReadNotifier | undefined;

@@ -53,8 +53,8 @@ export interface GatewayParts {
   readonly runtime: Runtime;
   readonly keys: AccessKeys;
   readonly region: string;
-  /** Clients must sign their requests for this region. Undefined: any region. */
-  readonly requiredRegion?: string | undefined;
+  /** The region that the operator has set, if any. */
+  readonly configuredRegion?: string | undefined;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   readonly providers?: readonly ProviderConfig[] | undefined;
@@ -277,14 +277,14 @@ export class Gateway {
     peer: Omit<Origin, "isSecure">,
     { memory, record, onAccepted }: Pick<Incoming, "memory" | "record" | "onAccepted">,
   ): Promise<S3Response> {
-    const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
+    const { runtime, region, configuredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
     const owners = this.#owners;
     if (request.method === "OPTIONS")
       return await preflight(owners.gateway.buckets, this.#views, request, this.#parts.corsOrigins);
     const nowMs = signingTimeMs(runtime.clock);
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
-      verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, requiredRegion),
+      verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock),
     );
     recordSigner(record, signer);
     const arrival = this.arrivalOf(request, peer);
@@ -295,7 +295,7 @@ export class Gateway {
     const common = {
       nowMs,
       region,
-      requiredRegion,
+      configuredRegion,
       webhooks,
       readNotifier: this.#parts.readNotifier,
       sources: this.#parts.sources,
@@ -328,7 +328,6 @@ export class Gateway {
       source,
       recordingKey(record, await callers.secrets(nowMs), callers),
       nowMs,
-      requiredRegion,
     );
     const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
     recordSigner(record, put.signer);
@@ -387,7 +386,7 @@ export class Gateway {
     record: RequestRecord | undefined,
   ): Promise<S3Response> {
     if (record !== undefined) record.api = "sts";
-    const { runtime, requiredRegion } = this.#parts;
+    const { runtime } = this.#parts;
     const nowMs = signingTimeMs(runtime.clock);
     const answer = (action: string, result: XmlElements): S3Response => ({
       body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }),
@@ -398,7 +397,7 @@ export class Gateway {
       const arrival = this.arrivalOf(request, peer);
       if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, arrival, record));
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
-        verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, requiredRegion, body),
+        verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, body),
       );
       recordSigner(record, signer);
       if (signer === undefined) throw notSigned();

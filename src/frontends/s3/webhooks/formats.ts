@@ -21,7 +21,7 @@ type Choice = v.InferOutput<typeof Choice>;
 
 interface Regions {
   readonly region: string;
-  readonly requiredRegion?: string | undefined;
+  readonly configuredRegion?: string | undefined;
 }
 
 export class WebhookFormats {
@@ -48,11 +48,11 @@ export class WebhookFormats {
 
   /** The body of a request to the webhook. `rule` is the ID of the rule that asks for it. */
   async notificationOf(webhook: string, change: ObjectChange, eventName: string, rule: string): Promise<string> {
-    const { region, requiredRegion } = this.#regions;
+    const { region, configuredRegion } = this.#regions;
     const record =
       (await this.formatOf(webhook)) === "aws"
         ? awsRecordOf(change, eventName, rule, region)
-        : minioRecordOf(change, eventName, "webhook", { client: this.#client, requiredRegion });
+        : minioRecordOf(change, eventName, "webhook", { client: this.#client, configuredRegion });
     return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${change.bucket}/${change.key}`, Records: [record] });
   }
 

@@ -15,7 +15,7 @@ const NS_PER_MS = 1_000_000n;
 
 interface Deployment extends WithClient {
   /** MinIO reports a region only if its operator has set one. */
-  readonly requiredRegion?: string | undefined;
+  readonly configuredRegion?: string | undefined;
 }
 
 /** One element of `Records`. A webhook gets the object's key encoded like a query parameter, and a listener gets it as it is. */
@@ -23,7 +23,7 @@ export function minioRecordOf(
   change: ObjectChange,
   eventName: string,
   receiver: "webhook" | "listener",
-  { client, requiredRegion: region = "" }: Deployment,
+  { client, configuredRegion: region = "" }: Deployment,
 ): object {
   const { bucket, key, watched, stored, versioned, read, source } = change;
   const principalId = principalOf(read?.by ?? watched.by);
