@@ -37,6 +37,7 @@ import type { EventSources } from "../webhooks/event-sources.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
+import { chooseCopySource, sourceKeyWithSpaces } from "./copy-source.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
@@ -323,12 +324,7 @@ export class Gateway {
       return await servePage(whole, settings ?? {}, common.origin, run);
     }
     if (record !== undefined) record.operation = "PostObject";
-    const form = await parsePostForm(
-      request,
-      source,
-      recordingKey(record, await callers.secrets(nowMs), callers),
-      nowMs,
-    );
+    const form = await parsePostForm(request, source, recordingKey(record, await callers.secrets(nowMs), callers), nowMs);
     const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
     recordSigner(record, put.signer);
     if (record !== undefined) record.key = form.request.key;
@@ -481,7 +477,10 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   if (received.record !== undefined) received.record.operation ||= name;
   const named = { request: acceptedRequest(received.request, operation), operation };
-  const request = mayNameView(named) ? await views.resolve(named, received.record) : named.request;
+  let request = mayNameView(named) ? await views.resolve(named, received.record) : named.request;
+  const spacedKey = sourceKeyWithSpaces(named);
+  if (spacedKey !== undefined)
+    request = await chooseCopySource(owners, { ...arrival, request, operation, signer, nowMs }, spacedKey, received.record);
   const payload: Call["payload"] = (wanted) => received.payload(request, wanted);
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
