@@ -11,7 +11,7 @@ import { uriEncoded } from "../../core/base/uri.ts";
 import { signingTimeMs, systemTimeMs } from "../../core/cluster/time/running-time.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import { type S3Request, uriDecoded } from "./request.ts";
+import { type S3Request, uriDecoded, withHeadersOfUrl } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
 import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
 import { isSignedWithV2, verifySignatureV2 } from "./signature-v2.ts";
@@ -92,7 +92,10 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
   else checkSkew(claim.date, timeOf(claim), nowMs);
   const token = headers.get(SESSION_TOKEN) ?? query.get("X-Amz-Security-Token");
   const signer = signerOf({ ...claim, token, service: stsBody === undefined ? "s3" : "sts" }, secrets);
-  checkSignedHeaders(headers, claim.signedHeaders);
+  checkSignedHeaders(request, claim.signedHeaders);
+  // Some SDKs name a header as signed, but put it only into the URL. The signature must cover the value that will take effect.
+  const lacksHeader = isPresigned && claim.signedHeaders.some((name) => !headers.has(name));
+  const effective = lacksHeader ? { ...request, headers: withHeadersOfUrl(request).headers } : request;
 
   const textOf = (kind: string, lines: readonly string[]) => [kind, claim.date, signer.scope, ...lines].join("\n");
   let usual: Readonly<Record<string, string>> | undefined;
@@ -106,9 +109,9 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
   const isPlain = query.size === 0 && /^[\w/.~-]*$/.test(request.path);
   const isRight =
     (isPlain && isSigned(canonicalRequest(request, request.path, "", claim.signedHeaders, SPACES, bodyHash))) ||
-    canonicalRequests(request, claim.signedHeaders, bodyHash).some(isSigned);
+    canonicalRequests(effective, claim.signedHeaders, bodyHash).some(isSigned);
   if (!isRight) {
-    const missing = claim.signedHeaders.filter((name) => !headers.has(name) && !REMOVED_BY_PROXIES.has(name));
+    const missing = claim.signedHeaders.filter((name) => !effective.headers.has(name) && !REMOVED_BY_PROXIES.has(name));
     throw wrongSignature(usual, missing);
   }
   return {
@@ -234,12 +237,22 @@ export function timeOf({ date, fault }: Pick<PresentedSignature, "date" | "fault
 }
 
 /** An unsigned header could be added in transit, and change what the request does. */
-function checkSignedHeaders(headers: ReadonlyMap<string, string>, signed: readonly string[]): void {
+function checkSignedHeaders(request: S3Request, signed: readonly string[]): void {
   const unsigned = signed.includes("host") ? [] : ["host"];
-  for (const name of headers.keys()) if (name.startsWith("x-amz-") && !signed.includes(name)) unsigned.push(name);
+  for (const name of request.headers.keys())
+    if (name.startsWith("x-amz-") && !signed.includes(name) && !isSignedAsBodyHash(request, name)) unsigned.push(name);
   if (unsigned.length === 0) return;
   const HeadersNotSigned = unsigned.join(", ");
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", { HeadersNotSigned });
+}
+
+/**
+ * The value of `x-amz-content-sha256` is the last line of the canonical request, so it is signed without being named. But such a
+ * header must not replace another hash that the signer has put into the URL.
+ */
+function isSignedAsBodyHash({ headers, query }: S3Request, name: string): boolean {
+  if (name !== "x-amz-content-sha256") return false;
+  return query.entries().every(([parameter, value]) => parameter.toLowerCase() !== name || value === headers.get(name));
 }
 
 /**
