@@ -10,7 +10,7 @@ import { OWNER, PUBLIC_ACL } from "./attributes.ts";
 import type { XmlNode } from "./parse-xml.ts";
 import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
-import { xml } from "./xml.ts";
+import { type XmlElements, xml } from "./xml.ts";
 
 export const PUBLIC_READ = "public-read";
 export const GRANT_READ = "x-amz-grant-read";
@@ -22,11 +22,14 @@ const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"]
 const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
 const ONLY_THESE = " The ACLs are private and public-read. A bucket policy can grant more.";
 
-const grantee = (type: string): string => `Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}"`;
+/** Amazon's libraries read the type from the attribute, and minio-java also requires it as an element. */
+function grantee(Type: string, identity: XmlElements): XmlElements {
+  return { [`Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${Type}"`]: { ...identity, Type } };
+}
 
 export function aclXml(isPublic: boolean): string {
-  const everybody = isPublic ? { [grantee("Group")]: { URI: ALL_USERS }, Permission: "READ" } : undefined;
-  const Grant = [{ [grantee("CanonicalUser")]: OWNER, Permission: "FULL_CONTROL" }, everybody];
+  const everybody = isPublic ? { ...grantee("Group", { URI: ALL_USERS }), Permission: "READ" } : undefined;
+  const Grant = [{ ...grantee("CanonicalUser", OWNER), Permission: "FULL_CONTROL" }, everybody];
   return xml("AccessControlPolicy", { Owner: OWNER, AccessControlList: { Grant } });
 }
 
@@ -37,7 +40,8 @@ export function isPublicObject(settings: BucketSettings, { headers }: FileVersio
 /** The name of the canned ACL that matches an ACL document. @throws S3Error NotImplemented: none matches */
 export function cannedAclIn(document: XmlNode): string {
   const grants = (document.first("AccessControlList")?.all("Grant") ?? []).map((grant) => {
-    const named = grant.first("Grantee")?.children.filter(({ name, text }) => name !== "DisplayName" && text !== "") ?? [];
+    const named =
+      grant.first("Grantee")?.children.filter(({ name, text }) => !["DisplayName", "Type"].includes(name) && text !== "") ?? [];
     return [...named.map(({ text }) => text), grant.textOf("Permission")].join(" ");
   });
   const everybody = `${ALL_USERS} READ`;

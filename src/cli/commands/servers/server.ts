@@ -33,7 +33,8 @@ export class MinioServerCommand extends UpCommand {
   static override usage = Command.Usage({
     details: `
       Replaces \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on port
-      9000 and the web console on port 9001 of all addresses, and CORS for every origin.
+      9000 and the web console on port 9001 of all addresses, and CORS for every origin, but without credentials such as
+      cookies. To allow those, list the origin with \`--cors-origin\`.
 
       With a list of directories or URLs, it runs one machine of a secure cluster: a DataNode for each of its directories, a
       gateway, the web console and, on the first three machines, a SuperNode. Run the same command with the same secret on every

@@ -28,6 +28,7 @@ import {
   multipartEtag,
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
+import { canRead } from "../../s3-protocol/client-exceptions.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { fits, withinLimit, withPartChecksums } from "../../s3-protocol/part-checksums.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -182,7 +183,7 @@ async function completed(
       Bucket: request.bucket,
       Key: request.key,
       ETag: `"${headers.etag}"`,
-      ...checksumElements(headers),
+      ...(canRead(request, "checksumsOfCompletedUpload") && checksumElements(headers)),
     }),
   };
 }

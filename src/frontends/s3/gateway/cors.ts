@@ -14,7 +14,8 @@ const RULES_MAX = 100;
 const METHODS = ["GET", "PUT", "HEAD", "POST", "DELETE"];
 
 /** The response headers that S3 clients in a browser need to read. "*" applies only to requests without credentials. */
-const EXPOSED = ["ETag", "Accept-Ranges", "Content-Range", "Location", "x-amz-request-id", "x-amz-version-id", "*"];
+const EXPOSED = `ETag Accept-Ranges Content-Disposition Content-Encoding Content-Range Date Location Retry-After
+  x-amz-bucket-region x-amz-request-id x-amz-version-id *`.split(/\s+/);
 
 /** The bucket's CORS rules or, if it has none, a default rule that allows everything from the gateway's `origins`. */
 function rulesOr(own: readonly CorsRule[], origins: readonly string[]): readonly CorsRule[] {
@@ -38,11 +39,12 @@ function ruleFor(rules: readonly CorsRule[], origin: string, method: string, hea
   );
 }
 
+/** Browsers send credentials only if the answer names their origin. It does so for the origins that are listed apart from "*". */
 function grant({ origins, exposed }: CorsRule, origin: string): Record<string, string> {
-  const isAny = origins.includes("*");
+  const isListed = origins.some((one) => one !== "*" && matches(one, origin));
   return {
-    "access-control-allow-origin": isAny ? "*" : origin,
-    ...(!isAny && { "access-control-allow-credentials": "true" }),
+    "access-control-allow-origin": isListed ? origin : "*",
+    ...(isListed && { "access-control-allow-credentials": "true" }),
     ...(exposed.length > 0 && { "access-control-expose-headers": exposed.join(", ") }),
     vary: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
   };

@@ -4,6 +4,7 @@
  */
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
+import { canRead } from "../../s3-protocol/client-exceptions.ts";
 import { invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { isTrue } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -35,7 +36,8 @@ export async function getBucketEncryption({ buckets, request }: Call): Promise<S
   const { encryption } = await buckets.requireCurrent(request.bucket);
   if (encryption === undefined)
     throw new S3Error("ServerSideEncryptionConfigurationNotFoundError", "The bucket has no default encryption.");
-  const Rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }, BucketKeyEnabled: encryption.hasBucketKey };
+  const BucketKeyEnabled = canRead(request, "bucketKey") ? encryption.hasBucketKey : undefined;
+  const Rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }, BucketKeyEnabled };
   return { body: xml("ServerSideEncryptionConfiguration", { Rule }) };
 }
 

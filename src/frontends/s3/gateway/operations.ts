@@ -122,7 +122,9 @@ const TAG = "Tag*(Key Value)";
 const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
 const ACL = {
   headers: ACL_HEADERS,
-  xml: xmlShape("AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName URI) Permission)))"),
+  xml: xmlShape(
+    "AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName URI Type) Permission)))",
+  ),
 };
 
 const setting = (name: string, handler: Handler): Row => ({ route: `GET /bucket?${name}`, handler, isCached: true });

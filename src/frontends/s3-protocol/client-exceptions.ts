@@ -1,0 +1,19 @@
+/**
+ * The only place where an S3 answer depends on the client's library. An entry is justified only if no form of the answer suits
+ * all clients. Anybody can send any user agent, so an entry must never affect what a request does or may do.
+ */
+import type { S3Request } from "./request.ts";
+
+const MINIO_JAVA_8 = /\bminio-java\/[1-8]\./;
+
+/** Parts of answers, and the user agents that reject a whole document because of them. */
+const UNREADABLE = {
+  /** The checksums in CompleteMultipartUploadResult. */
+  checksumsOfCompletedUpload: MINIO_JAVA_8,
+  /** BucketKeyEnabled in ServerSideEncryptionConfiguration. */
+  bucketKey: MINIO_JAVA_8,
+} as const;
+
+export function canRead({ headers }: S3Request, part: keyof typeof UNREADABLE): boolean {
+  return !UNREADABLE[part].test(headers.get("user-agent") ?? "");
+}
