@@ -35,4 +35,6 @@ test.if(LONG)("commands take a DataNode's address, and errors give it", async ()
     expect([command, `${result.stdout}${result.stderr}`]).toEqual([command, expect.stringContaining("dn-2")]);
     expect([Exit.USAGE, Exit.NOT_FOUND]).not.toContain<number | null>(result.exit);
   }
+  for (const index of [0, 1, 2]) await cluster.node(index).stop();
+  expect((await cluster.run(["doctor"])).stdout.toString()).toContain(`dn-2 is ${address}`);
 });

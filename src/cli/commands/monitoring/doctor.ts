@@ -6,6 +6,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { fitProse } from "../../../core/base/terminal.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/base/units.ts";
+import { addressLegend } from "../../../core/cluster/membership/node-names.ts";
 import { type BackupAge, backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
@@ -144,12 +145,15 @@ function formatDiagnosis(
   const wrong = findings.filter(({ severity }) => severity !== "note").length;
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
+  const details = findings.flatMap((finding) => ["", ...findingLines(finding)]);
+  const legend = addressLegend(details.join("\n"), map);
   const lines = [
     headline(map, answering(observations), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
     ...(observations.mirrors ?? []).map(formatMirrorLine),
-    ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
+    ...details,
+    ...(legend === undefined ? [] : ["", legend]),
     "",
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
