@@ -128,7 +128,7 @@ export class SuperNodes {
       // unless another of several SuperNodes has already answered.
       const isGiven = this.#given.includes(address) && !(this.#hasAnswered && this.#known.length > 1);
       const moved = isForeignServer(error) && !isGiven;
-      if (moved && codeOf(error) === "WRONG_CLUSTER" && !this.#foreign.has(address)) {
+      if ((moved || this.#hasAnswered) && codeOf(error) === "WRONG_CLUSTER" && !this.#foreign.has(address)) {
         this.#foreign.add(address);
         this.#runtime.log.warn(`another cluster runs at ${address}. This DataNode stays in its own`, { why: messageOf(error) });
       }

@@ -96,3 +96,100 @@ test.if(canRun && LONG)("the README's servers start in reverse order, run the be
   expect(servers.match(/the quorum is n=3,w=2,r=2/g)).toHaveLength(2);
   expect(said).toContain("n=3,w=3,r=3");
 });
+
+test.if(canRun)("a trial's DataNode refuses the cluster of `qdfs up`, which reports one that joins on purpose", async () => {
+  const { said, servers, directories } = await typed(`
+    start qdfs up --nodes 1 --no-s3
+    exits 2 qdfs datanode --port 5001
+    await "Created the new cluster"
+    exits 2 qdfs supernode
+    start qdfs datanode --port 5002 --supernode 127.0.0.1:7000
+    await "as a new DataNode"
+    await "depends on every one of its 2 disks"
+    qdfs doctor --json | grep -q one-copy-spread`);
+  expect(directories).toEqual(["datanode-5002", "dn1", "node_count", "super"]);
+  expect(said).toMatch(/WRONG_CLUSTER: 127.0.0.1:7000 belongs to cluster .* runs in \S+\/empty\/qdfs-data\./);
+  expect(said).toContain("qdfs datanode --port 5001 --data DIR --supernode 127.0.0.1:7000");
+  expect(said).toContain("port 7000 is in use by a server of cluster");
+  expect(servers.match(/dn-\d at \S+(?= has joined from outside)/g)).toEqual(["dn-2 at 127.0.0.1:5002"]);
+});
+
+test.if(canRun && LONG)(
+  "a DataNode that has joined a store restarts without flags, and the suggested drain frees it",
+  async () => {
+    const { servers } = await typed(`
+    start qdfs up --nodes 1 --no-s3
+    await "Created the new cluster"
+    qdfs put -r "$TREE/start"
+    start qdfs datanode --port 5002 --supernode 127.0.0.1:7000
+    await "as a new DataNode"
+    stop
+    start qdfs up --no-s3
+    start qdfs datanode --port 5002
+    await "Found the existing cluster"
+    await "found its existing data"
+    qdfs drain dn-2
+    qdfs doctor --json | exits 1 grep one-copy-spread
+    kill $!; wait $!; pids=\${pids% *}
+    qdfs get -r start
+    diff -r "$TREE/start" start
+    stop
+    start qdfs supernode
+    await "also holds another cluster"`);
+    expect(servers).toContain("dn-2 at 127.0.0.1:5002 belongs to this store");
+  },
+);
+
+test.if(canRun && LONG)("a server with a list refuses a trial, and reports a DataNode from outside the list", async () => {
+  const { said, servers } = await typed(`
+    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
+    await "serves cluster"
+    qdfs datanode --port 5001 && exit 1
+    start qdfs datanode --port 5001 --data added --supernode "$(qdfs token create --node | grep -o 'qdfs1-[^ ]*:7000' | head -1)"
+    await "has joined from outside"
+    stop
+    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
+    await "found the existing cluster"`);
+  expect(said).toContain("127.0.0.1:7000 belongs to a secure cluster");
+  expect(servers.match(/\S+(?= has joined from outside)/g)).toEqual(["127.0.0.1:5001"]);
+});
+
+test.if(canRun && LONG)("servers that are started from another working directory say what they meet", async () => {
+  const { servers } = await typed(`
+    start qdfs supernode --quorum n=1; super=$!
+    start qdfs datanode --port 5001
+    await "as a new DataNode"
+    kill $!; wait $!
+    mkdir ../other; cd ../other
+    start qdfs datanode --port 5001
+    await "dn-2 is running"
+    kill $super; wait $super
+    start qdfs supernode
+    await "another cluster runs at 127.0.0.1:7000"
+    await "a DataNode of another cluster"
+    kill $!; wait $!
+    cd ../empty
+    start qdfs supernode
+    await "found the existing cluster"`);
+  expect(servers.match(/created the new cluster/g)).toHaveLength(2);
+  expect(servers.match(/127.0.0.1:5001 was the address of dn-1/g)).toHaveLength(2);
+});
+
+test.if(canRun && LONG)("a data directory that is removed is an expected error for every role", async () => {
+  const { servers } = await typed(`
+    mkdir qdfs-data gone
+    start qdfs supernode --data gone/super; super=$!
+    start qdfs datanode --data gone/node; node=$!
+    start env TMPDIR="$PWD/gone" qdfs up --temp --nodes 1 --port 0
+    await "as a new DataNode"
+    await "Created the new cluster"
+    mv gone moved
+    exits 7 wait $super
+    exits 7 wait $node
+    await "sn-1 ended"
+    await "dn-1 ended"
+    kill $!; wait $!
+    test ! -e gone`);
+  expect(servers).toContain("/gone/super was removed");
+  expect(servers).not.toContain("BUG");
+});

@@ -16,19 +16,22 @@ export function directoryRemoved(path: string): QdfsError {
 
 /** Returns a function that says whether the directory is gone, has been emptied, or now belongs to another server. */
 export function watchRemoval(directory: string): () => boolean {
-  const changedAtMs = (name: string): number | undefined => statSync(join(directory, name), { throwIfNoEntry: false })?.ctimeMs;
+  const stampOf = (name: string): string | undefined => {
+    const stats = statSync(join(directory, name), { throwIfNoEntry: false });
+    return stats && `${stats.ino} ${stats.ctimeMs}`;
+  };
   let ownDiskId: string | undefined;
-  let checkedMs: number | undefined;
+  let checkedStamp: string | undefined;
   const isRemoved = (): boolean => {
     try {
-      const changedMs = changedAtMs("identity.json");
+      const stamp = stampOf("identity.json");
       // The loss of one small file is no reason to stop serving the data.
-      if (changedMs === undefined) return changedAtMs(FINGERPRINT_FILE) === undefined;
-      if (changedMs === checkedMs) return false;
+      if (stamp === undefined) return stampOf(FINGERPRINT_FILE) === undefined;
+      if (stamp === checkedStamp) return false;
       const diskId = readIdentity(directory)?.diskId;
       ownDiskId ??= diskId;
       if (diskId !== undefined && diskId !== ownDiskId) return true;
-      checkedMs = changedMs;
+      checkedStamp = stamp;
       return false;
     } catch (error) {
       if (systemCode(error) === "") throw error;
