@@ -183,7 +183,7 @@ export abstract class ServerCommand extends ServiceCommand {
   }
 }
 
-/** The server then ends without draining, which would write to a path that is no longer its own. @throws QdfsError DATA_DIR_UNUSABLE */
+/** The server then ends without draining, which would write to the lost path. @throws QdfsError DATA_DIR_UNUSABLE */
 async function failOnceGone(path: string): Promise<never> {
   const isUnmounted = (await import("../../adapters/storage/files/same-disk.ts")).watchDisk(path);
   const { directoryRemoved, watchRemoval } = await import("../../adapters/storage/files/removed-directory.ts");
