@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { bytesOf, readLines, until } from "../e2e/harness.ts";
+import { bytesOf, readLines, scratch, until } from "../e2e/harness.ts";
 import { canMount, MountPoint } from "../frontends/mount/harness.ts";
 import { fieldsOf, type Surface } from "./surface.ts";
 
@@ -78,11 +78,13 @@ export class Tour {
   }
 
   async backups(): Promise<void> {
-    const saved = "~/saved --backup-key ~/saved.key";
-    await this.#all(`
-      backup --init --to ${saved}; backup --to ${saved}; backup --list ${saved}; backup --verify ${saved}
-      backup --expire ${saved} --keep 90d; backup --list ~/missing
-      restore-backup --from ${saved} /tree --into /recovered; restore-backup --activate; confirm-restore`);
+    // A backup may not lie inside the cluster's directory.
+    using outside = scratch();
+    const env = { QDFS_BACKUP_KEY_FILE: join(outside.path, "key") };
+    const lines = ["--init --to", "--to", "--list", "--verify", "--keep 90d --expire"].map((flags) => `backup ${flags} TARGET`);
+    for (const shown of [...lines, "restore-backup --from TARGET /tree --into /recovered"])
+      await this.run(shown.replace("TARGET", join(outside.path, "saved")), { shown, env });
+    await this.#all("backup --list ~/missing; restore-backup --activate; confirm-restore");
   }
 
   /** `env` has the key for the S3 service at `endpoint`, which has the bucket `tree`. */

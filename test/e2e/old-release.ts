@@ -14,7 +14,7 @@ export const THIRD_RELEASE = { commit: "be21d14c", level: 4 } as const;
 export const FOURTH_RELEASE = { commit: "1801e9aa", level: 4 } as const;
 /** Version 0.4.0. It adds the cluster time, automatic purging and `--keep` for mirrors, and knows store level 3. */
 export const FIFTH_RELEASE = { commit: "cd9c0783", level: 4 } as const;
-/** Version 0.5.0. It adds backups (format 1), reads of the past, single sign-on and the gRPC service `Files`, at store level 3. */
+/** Version 0.5.0. It adds backups (format 1), reads of the past, single sign-on and the gRPC service `Files`. */
 export const SIXTH_RELEASE = { commit: "98b6e87b", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */

@@ -52,8 +52,8 @@ export function cannedAclIn(document: XmlNode): string {
 }
 
 /**
- * If the request has its ACL in `x-amz-grant-*` headers, adds the `x-amz-acl` that means the same. The rights and conditions for a
- * public ACL then apply to both forms.
+ * If the request has its ACL in `x-amz-grant-*` headers, adds the `x-amz-acl` that means the same. The rights and conditions for
+ * a public ACL then apply to both forms.
  * @throws S3Error InvalidRequest; NotImplemented: no canned ACL matches
  */
 export function withAclOfGrants(request: S3Request): S3Request {

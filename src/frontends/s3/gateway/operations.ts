@@ -433,7 +433,7 @@ export function operationOf(request: S3Request): Operation {
   return operation;
 }
 
-/** The request as the operation's handler and the policies see it. @throws S3Error as withoutUnsupportedInput and withAclOfGrants */
+/** The request as handlers and policies see it. @throws S3Error as withoutUnsupportedInput and withAclOfGrants */
 export function acceptedRequest(request: S3Request, operation: Operation): S3Request {
   const supported = withoutUnsupportedInput(request, operation, PARAMETERS);
   return operation.headers.has("x-amz-acl") ? withAclOfGrants(supported) : supported;
