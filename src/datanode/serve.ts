@@ -150,6 +150,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const redirect = options.advertiseHttp ?? portOf(http.address);
     const frontEnd = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
     const grpc = new GrpcServer(serving, { host, port: options.port, ...services, files: frontEnd, http: redirect, gate });
+    grpc.setServing(false);
     const grpcAddress = await grpc.start();
     undo.push(() => grpc.stop());
 
@@ -214,6 +215,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
     timeMs = () => node.timeMs();
     late.serve(node);
+    grpc.setServing(true);
     node.start();
     return {
       id: nodeName(dataDir.identity.node),

@@ -12,6 +12,7 @@ import { newTlsKey, type ServerKeys, signatureOf } from "../core/access/keys.ts"
 import { type Sign, signedMap } from "../core/access/map-signature.ts";
 import { recoveredKey } from "../core/access/recovery-key.ts";
 import { S3Secrets } from "../core/access/s3-keys.ts";
+import { SUPERNODES_TLS_NAME } from "../core/access/server-names.ts";
 import { NO_BYTES } from "../core/base/bytes.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
 import { isOpen } from "../core/cluster/accounts.ts";
@@ -272,13 +273,22 @@ export function signerOf(keys: ServerKeys, former?: ServerKeys): (map: ClusterMa
   return (map) => signedMap(map, sign, map.security?.former ? signAsFormer : undefined);
 }
 
+/** Makes the certificate of the gRPC port, which also has the name that all SuperNodes share. It is never stored. */
+export async function grpcCertificateOf(keys: ServerKeys, random: Random): Promise<string> {
+  return (await certificateFor(keys.server, createPublicKey(keys.tlsKey), keys, random, [SUPERNODES_TLS_NAME])) + chainOf(keys);
+}
+
+/** What follows the SuperNode's own certificate; see newSuperNodeKeys. */
+function chainOf({ certificate }: ServerKeys): string {
+  return certificate.slice(certificate.indexOf(PEM_END) + PEM_END.length);
+}
+
 /** Builds the operations that need the cluster key, from the SuperNode's `keys`. */
 export function clusterKeyHolder(keys: ServerKeys, random: Random): ClusterKeyHolder {
-  const chain = keys.certificate.slice(keys.certificate.indexOf(PEM_END) + PEM_END.length); // see newSuperNodeKeys
   const certify = async (server: string, tlsKey: Uint8Array): Promise<string> => {
     try {
       const publicKey = createPublicKey({ key: Buffer.from(tlsKey), format: "der", type: "spki" });
-      return (await certificateFor(server, publicKey, keys, random)) + chain;
+      return (await certificateFor(server, publicKey, keys, random)) + chainOf(keys);
     } catch (error) {
       throw new QdfsError("BAD_REQUEST", `no certificate can be made for this key: ${messageOf(error)}`);
     }

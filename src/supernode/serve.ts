@@ -50,6 +50,7 @@ import {
   accessOf,
   clusterKeyHolder,
   foundedBy,
+  grpcCertificateOf,
   type KeyOptions,
   type KeysAtStart,
   keysAtStart,
@@ -240,7 +241,9 @@ async function listen(options: SuperNodeOptions, secured: Secured, undo: Undo): 
   undo.push(() => http.stop());
   const redirect = options.advertiseHttp ?? portOf(http.address);
   const files = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
-  const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, files, http: redirect, gate });
+  const { keys } = secured.keysNow;
+  const tls = { gate, certificate: keys && (await grpcCertificateOf(keys, runtime.random)) };
+  const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, files, http: redirect, ...tls });
   grpc.setServing(false);
   const address = await grpc.start();
   undo.push(() => grpc.stop());

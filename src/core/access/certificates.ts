@@ -54,6 +54,8 @@ export interface ServerCertificate {
   readonly ca: string;
   /** See server-names.ts. */
   readonly server: string;
+  /** Further TLS names. A stored certificate must have none, because `certifiedNameOf` in every release expects one name. */
+  readonly aliases?: readonly string[];
   readonly publicKey: KeyObject;
   /** Unique in the cluster. Hex digits. */
   readonly serial: string;
@@ -61,7 +63,7 @@ export interface ServerCertificate {
 
 /** The certificate of a server, in PEM. */
 export async function makeServerCertificate(options: ServerCertificate): Promise<string> {
-  const { clusterKey, ca, server, publicKey, serial } = options;
+  const { clusterKey, ca, server, aliases = [], publicKey, serial } = options;
   const certificate = await X509CertificateGenerator.create({
     serialNumber: `01${serial.slice(0, SERIAL_DIGITS)}`, // positive, and without leading zeros
     subject: `CN=${server}`,
@@ -71,7 +73,7 @@ export async function makeServerCertificate(options: ServerCertificate): Promise
     signingKey: await forSigning(clusterKey),
     publicKey: await forChecking(publicKey),
     extensions: [
-      new SubjectAlternativeNameExtension([{ type: "dns", value: tlsNameOf(server) }]),
+      new SubjectAlternativeNameExtension([tlsNameOf(server), ...aliases].map((value) => ({ type: "dns", value }))),
       // While a cluster gets a new key, there are two CAs of the same name. This says which of them is the signer.
       await AuthorityKeyIdentifierExtension.create(await forChecking(createPublicKey(clusterKey))),
     ],

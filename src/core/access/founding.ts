@@ -35,12 +35,19 @@ export async function certified(server: string, keys: ClusterKeys, random: Rando
   return { certificate: await certificateFor(server, createPublicKey(tlsKey), keys, random), tlsKey: pemOf(tlsKey) };
 }
 
-export async function certificateFor(server: string, publicKey: KeyObject, keys: ClusterKeys, random: Random): Promise<string> {
+export async function certificateFor(
+  server: string,
+  publicKey: KeyObject,
+  keys: ClusterKeys,
+  random: Random,
+  aliases: readonly string[] = [],
+): Promise<string> {
   const { ca, key } = keys;
   return await makeServerCertificate({
     clusterKey: createPrivateKey(key),
     ca,
     server,
+    aliases,
     publicKey,
     serial: random.hex(SERIAL_DIGITS),
   });

@@ -9,6 +9,12 @@
 const DOMAIN = ".qdfs.internal";
 const CERTIFIED = /^((?:dn|sn)-[1-9]\d{0,6})(?:\.([0-9a-f]{16}))?$/;
 
+/**
+ * A second name of every SuperNode's gRPC port, so that one channel can fail over between them. DataNodes must not have it: a
+ * gRPC client knows nothing of revocations, and would trust the stolen certificate of a DataNode forever.
+ */
+export const SUPERNODES_TLS_NAME = `supernodes${DOMAIN}`;
+
 /** The name in the certificate of a DataNode. `keyId`: see keyIdOf. */
 export function certifiedName(server: string, keyId: string): string {
   return `${server}.${keyId}`;

@@ -78,10 +78,14 @@ test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
   const { address, tlsName } = servers.at(-1);
   const page = await Bun.file(resolve(import.meta.dir, "../../../docs/guides/grpc.md")).text();
   const [, secure = ""] = /^```python secure\n(.*?)^```$/ms.exec(page) ?? [];
-  const toDataNode = secure.replace("127.0.0.1:7000", address).replace("sn-1.qdfs.internal", tlsName);
-  await guide.write("example.py", guide.program("python").replace(/^files = .*$/m, toDataNode));
+  const toDataNode = secure.replace("127.0.0.1:7000", address).replace("supernodes.qdfs.internal", tlsName);
+  // The DataNode lacks the shared name, so this channel must go on to its second address.
+  const toSeveral = secure.replace("127.0.0.1:7000", `ipv4:${address},${servers[0].address}`);
   await guide.run("cp proto/qdfs/v1/files.proto .");
-  await guide.type("python", { python3: `CREDENTIAL=${credential} grpc-python` });
+  for (const channel of [toDataNode, toSeveral]) {
+    await guide.write("example.py", guide.program("python").replace(/^files = .*$/m, channel));
+    await guide.type("python", { python3: `CREDENTIAL=${credential} grpc-python` });
+  }
   expect(await guide.run("qdfs cat /hello.txt")).toStartWith("hello\n");
   await expect(guide.run("qdfs token credential --ca-file example.py")).rejects.toThrow("has other content");
 });

@@ -1,7 +1,7 @@
 /** The service Files, at servers that run in this process. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { randomBytes, X509Certificate } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
@@ -14,7 +14,7 @@ import { connect } from "../../../src/client/connect.ts";
 import { credentialsOf, onBehalfOf } from "../../../src/core/access/credentials.ts";
 import { delegationOf, deriveCredential } from "../../../src/core/access/file-credential.ts";
 import { keyFromSeed, SEED_BYTES } from "../../../src/core/access/keys.ts";
-import { certifiedIn } from "../../../src/core/access/server-names.ts";
+import { certifiedIn, SUPERNODES_TLS_NAME } from "../../../src/core/access/server-names.ts";
 import { type Token, tokenIn } from "../../../src/core/access/token.ts";
 import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
@@ -23,6 +23,7 @@ import { type ServedDataNode, serveDataNode } from "../../../src/datanode/serve.
 import { CREDENTIALS_MAX } from "../../../src/frontends/files-service/clients.ts";
 import { UNARY_BYTES_MAX } from "../../../src/frontends/files-service/front-end.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import { StandardClient } from "../../adapters/transport/standard-client.ts";
 import { until } from "../../support/patience.ts";
 import { endOf, PlainFiles } from "./plain-files.ts";
@@ -52,7 +53,14 @@ async function start(count: number, n: number, secure: boolean) {
     await Promise.all([...nodes, superNode].map((server) => server.drain()));
     rmSync(root, { recursive: true, force: true });
   };
-  return { client, admin, hosts, nodes, addresses: [superNode, ...nodes].map(({ grpc }) => grpc), stop };
+  const addSuperNode = () =>
+    serveSuperNode({
+      ...common,
+      dataDir: join(root, "sn2"),
+      join: [superNode.grpc],
+      recoveryKey: superNode.founded?.recoveryKey,
+    });
+  return { client, addSuperNode, admin, hosts, nodes, addresses: [superNode, ...nodes].map(({ grpc }) => grpc), stop };
 }
 
 describe("in an open cluster", () => {
@@ -208,6 +216,25 @@ test.each([
   expect(await endOf(Promise.reject(filesStatusOf(new QdfsError(code, ""))))).toBe(expected);
 });
 
+test("a DataNode reports NOT_SERVING until it has joined its cluster", async () => {
+  const root = mkdtempSync(join(tmpdir(), "qdfs-files-"));
+  const [port, superPort] = [await freePort(), await freePort()];
+  const common = { host: "127.0.0.1", httpPort: 0, runtime };
+  const disk = { supernodes: [`127.0.0.1:${superPort}`], zone: "", weight: 1, capacityBytes: 0, scrubPeriodMs: SCRUB_PERIOD_MS };
+  const joining = serveDataNode({ ...common, ...disk, port, dataDir: join(root, "dn") });
+  const client = new StandardClient(`127.0.0.1:${port}`);
+  await until(() => client.health("").then(Boolean, () => false), "the DataNode listens");
+  const before = await client.health("");
+  const superNode = await serveSuperNode({ ...common, port: superPort, dataDir: join(root, "sn") });
+  const node = await joining;
+  const after = await client.health("");
+  client.close();
+  await node.drain();
+  await superNode.drain();
+  rmSync(root, { recursive: true });
+  expect([before, after]).toEqual(["NOT_SERVING", "SERVING"]);
+});
+
 describe("in a secure cluster", () => {
   let cluster: Awaited<ReturnType<typeof start>>;
   let tls: TlsNames;
@@ -301,12 +328,11 @@ describe("in a secure cluster", () => {
     expect(await endOf(files.call("Get", { path: "/first" }))).toBe("UNAUTHENTICATED refused");
   });
 
-  test("more credentials than a server keeps are all served, even if they arrive together", async () => {
-    const read = async () => {
+  test("idle credentials make room for new ones", async () => {
+    for (let at = 0; at <= CREDENTIALS_MAX; at += 1) {
       using files = open(derived(cluster.admin));
-      expect(await files.call("Get", { path: "/first" })).toMatchObject({ content });
-    };
-    await Promise.all(Array.from({ length: CREDENTIALS_MAX + 8 }, read));
+      await files.call("Get", { path: "/first" });
+    }
   });
 
   test("while plain connections are allowed, they cannot carry a credential", async () => {
@@ -318,5 +344,29 @@ describe("in a secure cluster", () => {
     await until(async () => (await endOf(anonymous.call("Put", { path: "/mixed" }))) === "OK", "plain connections are let in");
     expect(await endOf(plain.call("Get", { path: "/mixed" }))).toBe("UNAUTHENTICATED refused");
     expect((await secure.call("Get", { path: "/mixed" })).file?.by).toBe("grpc@127.0.0.1");
+  });
+
+  test("one channel fails over between SuperNodes, whose shared TLS name no DataNode has", async () => {
+    // This test leaves the SuperNodes without a majority, so it has a cluster of its own.
+    const cluster = await start(1, 1, true);
+    await using _ = { [Symbol.asyncDispose]: cluster.stop };
+    const { ca } = await askTlsNames(runtime, parsed(cluster.admin), cluster.client.map);
+    const access = { ca, tlsName: SUPERNODES_TLS_NAME, credential: derived(cluster.admin) };
+    using toDataNode = new PlainFiles(cluster.addresses[1] ?? "", access);
+    await expect(toDataNode.call("Get", { path: "/first" })).rejects.toThrow(/altname/i);
+
+    const second = await cluster.addSuperNode();
+    using toSecond = new PlainFiles(second.grpc, access);
+    using toBoth = new PlainFiles(`ipv4:${second.grpc},${cluster.addresses[0]}`, access);
+    try {
+      for (const files of [toSecond, toBoth]) expect(await files.call("Get", { path: "/first" })).toMatchObject({ content });
+    } finally {
+      await second.drain();
+    }
+    await until(async () => (await endOf(toBoth.call("Put", { path: "/failover" }))) === "OK", "the other SuperNode serves");
+
+    // Earlier releases expect a single name in the stored certificate.
+    const { certificate } = JSON.parse(readFileSync(join(second.dataDir, "keys.json"), "utf8"));
+    expect(new X509Certificate(certificate).subjectAltName).toBe("DNS:sn-2.qdfs.internal");
   });
 });

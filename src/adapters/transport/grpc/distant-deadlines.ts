@@ -1,6 +1,6 @@
 /**
- * grpc-js keeps the timeout of a call in 32 bits, so a deadline that is 25 days or more away can expire at once. Programs use such
- * values to mean "no deadline", and the server treats them so. The client's own library still enforces them.
+ * grpc-js keeps the timeout of a call in 32 bits, so a deadline that is 25 days or more away can expire at once. Programs use
+ * such values to mean "no deadline", and the server treats them so. The client's own library still enforces them.
  */
 import type { Http2Server } from "node:http2";
 import type { Server } from "@grpc/grpc-js";
