@@ -39,8 +39,9 @@ await step("multipart", async () => {
   same([etag.includes("-"), await read("large")], [true, Buffer.concat(pieces)]);
 });
 await step("copy", async () => {
-  const UserMetadata = (await s3.statObject(BUCKET, KEY)).metaData;
-  const target = new CopyDestinationOptions({ Bucket: BUCKET, Object: "copy", UserMetadata, MetadataDirective: "REPLACE" });
+  const { "content-type": type, ...UserMetadata } = (await s3.statObject(BUCKET, KEY)).metaData;
+  const own = { UserMetadata, Headers: { "content-type": type } };
+  const target = new CopyDestinationOptions({ Bucket: BUCKET, Object: "copy", ...own, MetadataDirective: "REPLACE" });
   await s3.copyObject(new CopySourceOptions({ Bucket: BUCKET, Object: KEY }), target);
   same([await read("copy"), (await s3.statObject(BUCKET, "copy")).metaData], [SMALL, metadata]);
 });

@@ -39,4 +39,12 @@ export const PYTHON_REPLAYS: readonly Replay[] = [
     body: "hello",
     stored: "hello",
   },
+  {
+    client: "libcloud",
+    does: "signs for the empty region, and names an API version",
+    method: "GET",
+    target: "/object?Version=2006-03-01",
+    region: "",
+    answer: "0123456789",
+  },
 ];
