@@ -75,6 +75,7 @@ test("minio-java 8 gets the result of a multipart upload without checksums, and 
   const elements = async (headers = {}) => (await s3.send("POST", upload, parts, headers)).xml?.children.map(({ name }) => name);
   expect(await elements(MINIO_JAVA_8)).toEqual(["Location", "Bucket", "Key", "ETag"]);
   expect(await elements({ "user-agent": "MinIO (Linux; amd64) minio-java/9.0.4" })).toContain("ChecksumCRC64NVME");
+  expect((await s3.send("POST", upload, parts)).headers.get("etag")).toMatch(/^"\w{32}-1"$/);
 });
 
 test("minio-java 8 gets a bucket's encryption without BucketKeyEnabled, and other clients get it", async () => {
@@ -84,6 +85,12 @@ test("minio-java 8 gets a bucket's encryption without BucketKeyEnabled, and othe
   await s3.send("PUT", "/photos?encryption", `<${root}><Rule>${rule}${key}</Rule></${root}>`);
   expect((await s3.send("GET", "/photos?encryption", "", MINIO_JAVA_8)).text).toContain(`<Rule>${rule}</Rule>`);
   expect((await s3.send("GET", "/photos?encryption")).text).toContain(key);
+});
+
+test("the ETag of a copy is also a header, as in MinIO", async () => {
+  await s3.send("PUT", "/photos/original", "text");
+  const { headers } = await s3.send("PUT", "/photos/copy", "", { "x-amz-copy-source": "photos/original" });
+  expect(headers.get("etag")).toBe(`"${Bun.CryptoHasher.hash("md5", "text", "hex")}"`);
 });
 
 test("an ACL has the grantee's type as an attribute and as an element, and can be sent back", async () => {

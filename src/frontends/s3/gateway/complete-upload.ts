@@ -175,14 +175,15 @@ async function completed(
 ): Promise<S3Response> {
   const { request, origin } = call;
   const { headers } = made;
+  const etag = `"${headers.etag}"`;
   return {
-    headers: { ...(await expirationHeaders(call, made)), ...done },
+    headers: { etag, ...(await expirationHeaders(call, made)), ...done },
     body: xml("CompleteMultipartUploadResult", {
       // Clients store `Location` as the URL of the object.
       Location: `${origin}${request.path}`,
       Bucket: request.bucket,
       Key: request.key,
-      ETag: `"${headers.etag}"`,
+      ETag: etag,
       ...(canRead(request, "checksumsOfCompletedUpload") && checksumElements(headers)),
     }),
   };

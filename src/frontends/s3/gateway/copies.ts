@@ -119,7 +119,8 @@ async function copyOnce(call: Call): Promise<S3Response> {
   };
   const expiration = await expirationHeaders(call, { sizeBytes: version.sizeBytes, headers });
   return {
-    headers: { ...ofSource, ...expiration, ...doneHeaders(settings.versioned, done) },
+    // MinIO's library for JavaScript reads the ETag from the header.
+    headers: { etag: result.ETag, ...ofSource, ...expiration, ...doneHeaders(settings.versioned, done) },
     body: xml("CopyObjectResult", result),
   };
 }

@@ -80,8 +80,8 @@ const MISSING_IN_MINIO: readonly Known[] = [
 
 const EXTRA_IN_MINIO: readonly Known[] = [
   {
-    reason: "S3 has the ETag and the checksum of these operations only in the body, where clients read them.",
-    difference: /^(CompleteMultipartUpload|CopyObject) header (etag|x-amz-checksum-\w+): none \|/,
+    reason: "S3 has the checksum of these operations only in the body, where clients read it.",
+    difference: /^(CompleteMultipartUpload|CopyObject) header x-amz-checksum-\w+: none \|/,
   },
   {
     reason: "MinIO describes the existing object when it has checked a condition or a range, even in an error. S3 does not.",
@@ -199,7 +199,7 @@ const OTHER_BEHAVIOUR: readonly Known[] = [
   },
   {
     reason: "qdfs copies no bytes, so the copy of a multipart object keeps its ETag. MinIO computes an MD5.",
-    difference: /^CopyObject ETag: "\w+-\d+" \| "\w+"$/,
+    difference: /^CopyObject (ETag|header etag): "\w+-\d+" \| "\w+"$/,
     diverges: true,
   },
   {

@@ -48,6 +48,7 @@ beforeAll(async () => {
   for (const key of ["same", "changed", "restored", "gone/a", "before/a"])
     await must("PUT", `/photos/${key}`, { body: "old", headers });
   await must("PUT", "/photos/folder/");
+  await must("PUT", "/photos/gone/a%20b", { body: "spaced" });
   await must("DELETE", "/photos/before/a");
   listedThen = (await must("GET", "/photos")).text;
   atMs = Math.ceil((Date.now() + 50) / 1000) * 1000;
@@ -55,10 +56,15 @@ beforeAll(async () => {
   await Bun.sleep(atMs + 50 - Date.now());
   for (const key of [...Array(12).fill("changed"), "restored", "later/a"])
     await must("PUT", `/photos/${key}`, { body: "newer", headers: { "x-amz-tagging": "team=new" } });
-  for (const key of ["gone/a", "folder/"]) await must("DELETE", `/photos/${key}`);
+  for (const key of ["gone/a", "gone/a%20b", "folder/"]) await must("DELETE", `/photos/${key}`);
   await must("PUT", "/photos", { query: { versioning: "" }, ...SAMPLES.PutBucketVersioning });
 });
 afterAll(() => world.close());
+
+test("a plus sign in the source of a copy can stand for a space in a view, too", async () => {
+  await must("PUT", "/plain/spaced", copyOf(`${view}/gone/a+b`));
+  expect((await must("GET", "/plain/spaced")).text).toBe("spaced");
+});
 
 test("a view has the listing, bytes, metadata and tags of its time", async () => {
   expect((await must("GET", view)).text).toBe(listedThen.replace("photos", view.slice(1)));
