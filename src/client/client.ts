@@ -24,6 +24,7 @@ import type {
   HistoryRequest,
   LeaveReply,
   LeaveRequest,
+  ListEntry,
   NamePage,
   RevisionsReply,
   SecurityMode,
@@ -79,6 +80,7 @@ import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import type { Fence } from "./files/mutate.ts";
+import { NodeCopies } from "./files/node-copies.ts";
 import { type PastFile, PastListing, pastFile, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
@@ -347,6 +349,11 @@ export class Client implements FileClient {
 
   list(prefix: string, options: ListOptions = {}): Listing {
     return this.#listing(prefix, ListKind.FILES, options);
+  }
+
+  /** Asks a DataNode which of these listed files it holds. If it does not answer, their state is unknown. */
+  copiesOn(node: string, entries: AsyncIterable<ListEntry> | Iterable<ListEntry>): NodeCopies {
+    return new NodeCopies(this.#ports, parseNodeSelector(node)(this.map), entries);
   }
 
   /**

@@ -137,6 +137,7 @@ export class NodeMetrics {
       copyBytes: this.#parts.store.copyBytes(),
       usedBytes: this.#parts.store.usage().bytes,
       badCopiesFound: this.#parts.copyFaults.foundCount,
+      olderCopiesFound: this.#parts.copyFaults.olderCount,
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,
       capacityBytes: this.#parts.capacityBytes,
       freeBytes,

@@ -228,6 +228,7 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       catchingUp: heartbeat?.catchingUp ?? 0,
       usedBytes: heartbeat?.usedBytes ?? 0,
       badCopiesFound: heartbeat?.badCopiesFound ?? 0,
+      olderCopiesFound: heartbeat?.olderCopiesFound ?? 0,
       badCopiesRepaired: heartbeat?.badCopiesRepaired ?? 0,
       suspicion,
       flaps,

@@ -7,6 +7,7 @@ import { formatCode } from "../cluster/capacity/storage.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
+import { quorumName } from "../cluster/quorum/quorum-spec.ts";
 import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/messages.ts";
 import { type Node, NodeState, type Policy, Standing } from "../wire/messages.ts";
 import { badCopies } from "./copies.ts";
@@ -31,6 +32,7 @@ export interface NodeRow {
   readonly standing: string;
   /** Partitions of which it is a replica; while it drains, what is left to move. */
   readonly partitions: number;
+  /** The files that are assigned to it. It may lack some of them, above all while it is down or catching up. */
   readonly files: number;
   /** The total size of `files`. Their chunks are spread over all DataNodes, so only `usedBytes` says what this one stores. */
   readonly bytes: number;
@@ -42,6 +44,8 @@ export interface NodeRow {
   readonly opsPerSec: number;
   readonly catchingUp: number;
   readonly badCopiesFound: number;
+  /** How many of `badCopiesFound` had only missed a write. */
+  readonly olderCopiesFound: number;
   readonly badCopiesRepaired: number;
   /** Phi, the suspicion level: a heartbeat that is this late still arrives in 1 of 10^phi cases. */
   readonly suspicion: number;
@@ -56,7 +60,7 @@ export interface NodeRow {
 export function nodeRow(status: NodeStatus): NodeRow {
   const { node, partitions, files, bytes, usedBytes, capacityBytes, leads, opsPerSec, catchingUp, flaps, freeBytes, version } =
     status;
-  const { badCopiesFound, badCopiesRepaired, shards = 0, shardBytes = 0 } = status;
+  const { badCopiesFound, badCopiesRepaired, olderCopiesFound = 0, shards = 0, shardBytes = 0 } = status;
   const { grpc, http, zone, hostId = "", weight } = node;
   const state = stateName(node);
   const standing = STANDING_NAMES[standingOf(node)];
@@ -80,6 +84,7 @@ export function nodeRow(status: NodeStatus): NodeRow {
     opsPerSec,
     catchingUp,
     badCopiesFound,
+    olderCopiesFound,
     badCopiesRepaired,
     suspicion: Math.round(status.suspicion * 10) / 10,
     flaps,
@@ -149,18 +154,34 @@ export function quorumRow({ policy, quorums, adaptive }: StatusReply) {
   };
 }
 
-/** A line for each node that has found bad copies. */
+/** A line for each node that has found bad copies. Outdated ones alone get none, because healthy disks miss writes, too. */
 export function formatBadCopies(rows: readonly NodeRow[]): readonly string[] {
   return rows
-    .filter(({ badCopiesFound }) => badCopiesFound > 0)
-    .map(({ id, badCopiesFound: found, badCopiesRepaired: repaired }) => {
-      return `${id}: ${badCopies(found)} (damaged, missing or old) found since it started, ${formatCount(repaired)} repaired`;
+    .filter(({ badCopiesFound, olderCopiesFound }) => badCopiesFound > olderCopiesFound)
+    .map(({ id, badCopiesFound: found, badCopiesRepaired: repaired, olderCopiesFound: older }) => {
+      const harmless = older === 0 ? "" : `; ${formatCount(older)} had only missed a write`;
+      return `${id}: ${badCopies(found)} (damaged, missing or old) found since it started, ${formatCount(repaired)} repaired${harmless}`;
     });
+}
+
+/** A line for each DataNode that may lack files that its row counts, because it does not answer or has not caught up. */
+export function formatUnconfirmed(rows: readonly NodeRow[]): readonly string[] {
+  return rows
+    .filter(({ state, files, catchingUp }) => files > 0 && (catchingUp > 0 || !["up", "draining"].includes(state)))
+    .map(({ id, files }) => `${id} should hold ${formatFiles(files)}, but may have missed recent writes`);
+}
+
+/** What the quorum means, for readers who do not know n, w and r. A quorum that is changing needs the full description. */
+export function formatQuorumMeaning(status: StatusReply): string {
+  const { n, w, r, sinceMs } = status.policy;
+  if (!sinceMs && status.quorums.length > 0) return formatQuorumStatus(status);
+  const meaning = n === 1 ? "1 copy of each file" : `${n} copies of each file; a write needs ${w} and a read ${r}`;
+  return `${meaning} (quorum n=${n},w=${w},r=${r})`;
 }
 
 /** The quorum in words. */
 export function formatQuorumStatus({ policy, quorums, waitingFor }: StatusReply): string {
-  const quorum = `quorum ${policy.name} (n=${policy.n}, w=${policy.w}, r=${policy.r})`;
+  const quorum = `quorum ${quorumName(policy)} (n=${policy.n}, w=${policy.w}, r=${policy.r})`;
   if (policy.sinceMs) return `${quorum}, in force since ${new Date(policy.sinceMs).toISOString()}`;
   if (quorums.length === 0) return waitingFor === "" ? quorum : `${quorum}, in force once enough DataNodes have joined`;
   const shares = quorums.map(({ n, w, r, partitions, changing }) => {
@@ -211,27 +232,28 @@ export function formatGarbage(garbage: Garbage | null | undefined): readonly str
   ];
 }
 
-/** Columns that have the same value for all these nodes are left out. */
-export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[] {
+/** Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. */
+export function nodeColumns(rows: readonly NodeRow[], isBrief = false): readonly Column<NodeRow>[] {
   const zones = rows.some((row) => row.zone !== "");
   const hosts = new Set(rows.map(({ hostId }) => hostId)).size > 1;
   const weights = rows.some((row) => row.weight !== 1);
+  const detail = (column: Column<NodeRow>): Column<NodeRow>[] => (isBrief ? [] : [column]);
   return [
     { title: "node", cell: (row) => row.id },
     { title: "state", cell: formatNodeState },
-    { title: "phi", cell: (row) => formatPhi(row.suspicion), right: true },
-    { title: "flaps", cell: (row) => formatCount(row.flaps), right: true },
+    ...detail({ title: "phi", cell: (row) => formatPhi(row.suspicion), right: true }),
+    ...detail({ title: "flaps", cell: (row) => formatCount(row.flaps), right: true }),
     { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) },
     ...(zones ? [{ title: "zone", cell: (row: NodeRow) => row.zone }] : []),
     ...(hosts ? [{ title: "host", cell: (row: NodeRow) => row.hostId || "?" }] : []),
     ...(weights ? [{ title: "weight", cell: (row: NodeRow) => `${row.weight}`, right: true }] : []),
-    { title: "files", cell: (row) => formatCount(row.files), right: true },
+    { title: isBrief ? "files assigned" : "files", cell: (row) => formatCount(row.files), right: true },
     { title: "bytes", cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)), right: true },
     ...(rows.some(({ shards }) => shards > 0)
       ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
       : []),
     { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(row.capacityBytes)), right: true },
-    { title: "home", cell: (row) => formatCount(row.leads), right: true },
+    ...detail({ title: "home", cell: (row) => formatCount(row.leads), right: true }),
     { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
   ];
 }

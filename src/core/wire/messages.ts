@@ -1836,6 +1836,8 @@ export interface HeartbeatRequest {
   readonly badCopiesFound: number;
   /** of these, copies that were replaced or are no longer needed */
   readonly badCopiesRepaired: number;
+  /** of those found, copies that had only missed a write */
+  readonly olderCopiesFound?: number;
   /** what an operator should know: disk full, corrupt copies … */
   readonly alarms: readonly Alarm[];
   /** the program's version */
@@ -2249,6 +2251,8 @@ export interface NodeStatus {
   /** since its process started */
   readonly badCopiesFound: number;
   readonly badCopiesRepaired: number;
+  /** as in HeartbeatRequest */
+  readonly olderCopiesFound?: number;
   /** phi, the suspicion level: a heartbeat that is this late still arrives in 1 of 10^phi cases */
   readonly suspicion: number;
   /** how often it vanished lately */
@@ -3000,7 +3004,7 @@ export interface ListFilesRequest {
   /** a directory; empty: "/" */
   readonly path: Path;
   readonly recursive: boolean;
-  /** only the files of which this DataNode is a replica, as in "dn-3" */
+  /** only the files that this DataNode should hold, as in "dn-3"; `copy` says whether it does */
   readonly datanode: string;
   /** do not wait for the newest changes */
   readonly eventual: boolean;
@@ -3016,6 +3020,8 @@ export interface ListFilesReply {
   readonly nextAfter: string;
   /** says what may be missing, because DataNodes do not answer */
   readonly incomplete: string;
+  /** says why `copy` is "unknown" for some entries */
+  readonly unconfirmed: string;
 }
 
 export interface ListedFile {
@@ -3026,6 +3032,11 @@ export interface ListedFile {
   readonly modifiedAtMs: number;
   readonly directory: boolean;
   readonly link: boolean;
+  /**
+   * What the requested `datanode` has of this file: "current", "behind" (an older version), "absent", or "unknown" if it did not
+   * say. Empty for a directory, and from servers before 0.6.0.
+   */
+  readonly copy: string;
 }
 
 export interface FileVersionsRequest {

@@ -95,7 +95,10 @@ export class FileOperations {
     // A file and a directory can have the same path. They stay on one page, because the next one begins after that path.
     const end = found[count]?.path === found[count - 1]?.path ? count + 1 : count;
     const last = found.length > end ? found[end - 1] : undefined;
-    return { entries: found.slice(0, end), nextAfter: last?.path ?? "", incomplete: listing.incomplete };
+    const page = found.slice(0, end);
+    const copies = datanode === "" ? undefined : this.#client.copiesOn(datanode, page);
+    const entries = (await Array.fromAsync(copies ?? page)).map((entry) => ({ copy: "", ...entry }));
+    return { entries, nextAfter: last?.path ?? "", incomplete: listing.incomplete, unconfirmed: copies?.cause ?? "" };
   }
 
   async versions({ limit, below }: FileVersionsRequest): Promise<FileVersionsReply> {

@@ -1,6 +1,6 @@
 /** What is news about a cluster. */
 import { expect, test } from "bun:test";
-import { clusterNews } from "../../../src/core/views/cluster.ts";
+import { clusterNews, formatBadCopies, nodeRow } from "../../../src/core/views/cluster.ts";
 import { observationsOf, type World } from "../doctor/fakes.ts";
 
 function newsOf(world: World): object {
@@ -29,4 +29,12 @@ test.each<World>([
   { w: 3 },
 ])("%j is news", (world) => {
   expect(newsOf(world)).not.toEqual(newsOf({}));
+});
+
+test("copies that had only missed a write are not reported as bad", () => {
+  const found = { badCopiesFound: 7, badCopiesRepaired: 7 };
+  const { status } = observationsOf({ statuses: { 1: { ...found, olderCopiesFound: 7 }, 2: { ...found, olderCopiesFound: 6 } } });
+  expect(formatBadCopies(status?.nodes.map(nodeRow) ?? [])).toEqual([
+    "dn-2: 7 bad copies (damaged, missing or old) found since it started, 7 repaired; 6 had only missed a write",
+  ]);
 });

@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import type { CopyState, NodeCopies, NodeEntry } from "../../../client/files/node-copies.ts";
 import { missingThen } from "../../../client/files/past.ts";
 import type { ListOptions, WatchEvent } from "../../../client/types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
@@ -8,7 +9,7 @@ import { parseDirectoryPath, parseName, ROOT } from "../../../core/base/path.ts"
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { segmentsBelow } from "../../../core/base/relative-path.ts";
 import { lineOf } from "../../../core/base/table.ts";
-import { formatDuration, parseCount } from "../../../core/base/units.ts";
+import { formatCount, formatDuration, formatFiles, parseCount } from "../../../core/base/units.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
@@ -32,6 +33,13 @@ const PAUSE_FACTOR = 9;
 /** The beginning of `.` and `./docs`. */
 const CURRENT_DIRECTORY = /^\.(?:\/|$)/;
 
+const COPY_LABELS: Readonly<Record<CopyState, string>> = {
+  current: "held",
+  behind: "outdated",
+  absent: "missing",
+  unknown: "unconfirmed",
+};
+
 export class LsCommand extends ClientCommand {
   static override paths = [["ls"]];
   static override usage = Command.Usage({
@@ -39,6 +47,10 @@ export class LsCommand extends ClientCommand {
       Lists files and directories under each DIR (default: /), in byte order of their paths. The list contains every file whose
       upload finished before the listing began. If the SuperNode cannot guarantee that, a warning on stderr says what may be
       missing.
+
+      --node lists the files that a DataNode should hold, and asks that DataNode about each. If it lacks some, or does not answer,
+      a warning says so, and on a terminal those files are marked. With --json, the field \`copy\` is current, behind, absent or
+      unknown. The chunks of large files are spread over all DataNodes, and are not checked.
 
       --watch lists a directory again whenever something in it changes. With --json, it prints a line for each entry that is new
       or different. The line of a deleted entry has the field \`gone\`. \`qdfs watch\` shows every version, and can resume where
@@ -48,7 +60,7 @@ export class LsCommand extends ClientCommand {
       ["The root directory", "$0 ls"],
       ["Everything under a directory, with sizes", "$0 ls -lr /photos"],
       ["The newest files of a kind", "$0 ls -lt '/photos/*.jpg'"],
-      ["All files of which dn-2 is a replica", "$0 ls -r --node dn-2"],
+      ["The files that dn-2 should hold, and whether it does", "$0 ls -r --node dn-2"],
       ["As it was two hours ago", "$0 ls --at 2h /photos"],
       ["Watch files arrive", "$0 ls --watch /incoming"],
       ["The next page", "$0 ls -r /photos --limit 100 --after /photos/img-0099.jpg"],
@@ -62,7 +74,7 @@ export class LsCommand extends ClientCommand {
   });
   readonly newestFirst = Option.Boolean("-t,--newest-first", false, { description: "sort by modification time" });
   readonly node = Option.String("--node", {
-    description: "ID list only files of which this DataNode is a replica, as in dn-2",
+    description: "ID list the files that this DataNode (a name or an address) should hold, and check that it does",
   });
   readonly limit = Option.String("--limit", { description: "K list at most this many entries" });
   readonly after = Option.String("--after", { description: "PATH list only entries after this one" });
@@ -112,10 +124,26 @@ export class LsCommand extends ClientCommand {
 
   async #list(client: Client, output: Output, prefix: Path, options: ListOptions): Promise<void> {
     const { listing, entries } = this.#listing(client, prefix, options);
-    const listed = await this.#print(output, entries);
+    const copies = this.node === undefined ? undefined : client.copiesOn(this.node, entries);
+    const listed = await this.#print(output, copies ?? entries);
+    if (copies !== undefined) await this.#sayUnconfirmed(output, copies, listed);
     sayIncomplete(output, listing);
     if (options.eventual) output.notice(`this listing may be ${formatDuration(listing.ageMs)} old`);
     if (listed === 0 && options.after === undefined) await refuseMissing(client, prefix);
+  }
+
+  async #sayUnconfirmed(output: Output, { node, counts, cause }: NodeCopies, listed: number): Promise<void> {
+    const files = counts.current + counts.behind + counts.absent + counts.unknown;
+    if (listed > files && !this.recursive && !output.options.json)
+      output.notice(`${node} should hold files in these directories; add -r to check that it does`);
+    if (counts.current === files) return;
+    const states = (["current", "behind", "absent", "unknown"] as const).filter((state) => counts[state] > 0);
+    const found = states.map((state) => `${formatCount(counts[state])} ${COPY_LABELS[state]}`).join(", ");
+    await output.flush();
+    output.warning(`${node} should hold ${formatFiles(files)} of this listing: ${found}${cause && ` (${cause})`}`, {
+      node,
+      copies: counts,
+    });
   }
 
   #listing(client: Client, prefix: Path, options: ListOptions) {
@@ -177,10 +205,13 @@ export class LsCommand extends ClientCommand {
     if (isEmpty && prefix !== ROOT) throw missingThen(prefix, false);
   }
 
-  async #print(output: Output, entries: AsyncIterable<ListEntry>): Promise<number> {
+  async #print(output: Output, entries: AsyncIterable<NodeEntry>): Promise<number> {
     let listed = 0;
     for await (const entry of entries) {
-      output.row(entryRow(entry), this.#formatEntry(entry));
+      const { copy } = entry;
+      // Scripts take the rest of the line for the path, so only a terminal gets the mark.
+      const mark = copy !== undefined && copy !== "current" && process.stdout.isTTY ? `  (${COPY_LABELS[copy]})` : "";
+      output.row({ ...entryRow(entry), copy }, `${this.#formatEntry(entry)}${mark}`);
       listed += 1;
       if (listed % 100 === 0) await output.drained();
     }

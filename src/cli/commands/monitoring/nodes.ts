@@ -2,7 +2,7 @@ import { Command } from "clipanion";
 import { withOldNames } from "../../../client/old-names.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { tableLines } from "../../../core/base/table.ts";
-import { formatRebalance, nodeColumns, nodeNews, nodeRow } from "../../../core/views/cluster.ts";
+import { formatRebalance, formatUnconfirmed, nodeColumns, nodeNews, nodeRow } from "../../../core/views/cluster.ts";
 import type { StatusReply } from "../../../core/wire/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { watchFlag } from "../../flags/options.ts";
@@ -16,7 +16,8 @@ export class NodesCommand extends ClientCommand {
       Lists the DataNodes.
 
       \`bytes\` is what the DataNode stores, including old versions, the trash, shards and its database. With --json, the field is
-      \`usedBytes\`. \`files\` counts the files of which it is a replica; the chunks of large files are spread over all DataNodes.
+      \`usedBytes\`. \`files\` counts the files that it should hold, even while it is down; \`qdfs ls -r --node\` checks which
+      of them it does hold. The chunks of large files are spread over all DataNodes.
 
       \`home\` is the number of partitions whose writes this DataNode coordinates. The home of a partition is its first replica
       that is up and has free space. With --json, the field is \`leads\`.
@@ -41,13 +42,14 @@ export class NodesCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
-      await show(output, { look: async () => momentOf(await client.status({ eventual: this.watch }), this.watch) }, this.watch);
+      const look = async () => momentOf(await client.status({ eventual: this.watch }), this.watch, output.options.json);
+      await show(output, { look }, this.watch);
       return Exit.DONE;
     });
   }
 }
 
-function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean): Moment {
+function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean, isJson: boolean): Moment {
   if (nodes.length === 0) return { rows: [], remark: "no DataNode has joined yet" };
   const all = nodes.map(nodeRow);
   // A watch needs one line for each DataNode. Otherwise the last row takes the lines that a narrow terminal adds.
@@ -58,5 +60,6 @@ function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean): Moment
     words: lines.slice(index, index === all.length - 1 ? undefined : index + 1).join("\n"),
     news: nodeNews(node),
   }));
-  return { title, rows, ...(rebalance && { remark: formatRebalance(rebalance).join("\n") }) };
+  const remark = [...(isJson ? [] : formatUnconfirmed(all)), ...(rebalance ? formatRebalance(rebalance) : [])].join("\n");
+  return { title, rows, ...(remark !== "" && { remark }) };
 }

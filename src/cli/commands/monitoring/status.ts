@@ -13,8 +13,10 @@ import {
   formatAdaptive,
   formatBadCopies,
   formatGarbage,
+  formatQuorumMeaning,
   formatQuorumStatus,
   formatRebalance,
+  formatUnconfirmed,
   nodeColumns,
   nodeRow,
   quorumRow,
@@ -32,6 +34,20 @@ import { watchFlag } from "../../flags/options.ts";
 import { type Row, show } from "../../output/live.ts";
 import { type Output, sayIncomplete, table } from "../../output/output.ts";
 
+const LEGEND = `
+map version  counts the changes of the cluster's members and settings
+store level  the version of the stored format (0 if it is not shown); a
+             release that does not know this level cannot open the data
+n, w, r      each file has n copies; a write needs w of them and a read r
+garbage      records of deleted files (tombstones) and unused pieces of large
+             files (orphan chunks), which are erased in the background
+phi          grows while a heartbeat is overdue: 2 is suspect, 8 is down
+flaps        how often the DataNode went down recently
+files        the files that the DataNode should hold; to see which of them it
+             does hold, run \`qdfs ls -r --node NODE\`
+bytes        what it stores, including old versions, the trash and its database
+home         the partitions (groups of files) whose writes it coordinates`;
+
 export class StatusCommand extends ClientCommand {
   static override paths = [["status"]];
   static override usage = Command.Usage({
@@ -39,6 +55,9 @@ export class StatusCommand extends ClientCommand {
       Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or shards
       are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
       code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
+
+      On a terminal, the command shows a summary. -v adds the details, and explains them on stderr. Output that goes to a pipe or
+      a file always has the details.
 
       The store level is the version of the stored format. It is shown once the cluster uses a feature that older releases do
       not support, and servers can then no longer be downgraded to those releases. With several SuperNodes, the output names the
@@ -52,6 +71,7 @@ export class StatusCommand extends ClientCommand {
     `,
     examples: [
       ["The cluster at a glance", "$0 status"],
+      ["All details, with explanations", "$0 status -v"],
       ["See it change", "$0 status --watch"],
       ["What runs in the background", "$0 status --workers"],
       ["Print JSON, for scripts", "$0 status --json"],
@@ -62,6 +82,9 @@ export class StatusCommand extends ClientCommand {
   readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
 
   override async run(output: Output): Promise<Exit> {
+    // Scripts read the full layout, so only a terminal gets the brief one.
+    const isBrief = process.stdout.isTTY === true && !this.verbose && !output.options.json;
+    const layout = { isBrief, withWorkers: this.workers };
     return await this.withClient(async (client) => {
       const look = async () => {
         const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
@@ -70,38 +93,60 @@ export class StatusCommand extends ClientCommand {
         const mirrors = await mirrorsIfAny(client, status);
         const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
         const alarms = [...disks.map(({ what }) => what), ...status.alarms];
-        return { rows: [rowOf(map, { ...status, alarms }, this.workers, mirrors)] };
+        const remark = output.options.json ? "" : formatUnconfirmed(status.nodes.map(nodeRow)).join("\n");
+        return { rows: [rowOf(map, { ...status, alarms }, layout, mirrors)], ...(remark !== "" && { remark }) };
       };
       await show(output, { look }, this.watch);
+      if (isBrief && !this.watch) output.text("\n`qdfs status -v` shows more, and explains it.");
+      if (!output.options.json) output.explain(LEGEND);
       return Exit.DONE;
     });
   }
 }
 
-function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirrors?: readonly MirrorStatus[]): Row {
+interface Layout {
+  readonly isBrief: boolean;
+  readonly withWorkers: boolean;
+}
+
+function linesOf(
+  map: ClusterMap,
+  status: StatusReply,
+  { isBrief, withWorkers }: Layout,
+  mirrors?: readonly MirrorStatus[],
+): readonly string[] {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const nodes = status.nodes.map(nodeRow);
   const supernodes = superNodeRows(status);
   const storeLevel = storeLevelOf(map);
-  const words = [
+  const versions = `, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`;
+  return [
     statusHeadline(map, status).sentence,
-    `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
+    `cluster ${clusterId}: ${state}${isBrief ? "" : versions}`,
     ...formatSuperNodes(status),
-    formatQuorumStatus(status),
+    isBrief ? formatQuorumMeaning(status) : formatQuorumStatus(status),
     ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
     ...(waitingFor === "" ? [] : [`waiting: ${waitingFor}`]),
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
     ...formatStorageStatus(status.storage),
-    ...formatGarbage(garbage),
+    ...(isBrief ? [] : formatGarbage(garbage)),
     ...(garbage?.trashReachMs ? [formatTrashReach(policy, garbage.trashReachMs)] : []),
     ...(mirrors ?? []).map(formatMirrorLine),
-    ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
-    ...formatBadCopies(nodes),
+    ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes, isBrief))]),
+    // A damaged copy that is not repaired yet is also an alarm.
+    ...(isBrief ? [] : formatBadCopies(nodes)),
     ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
     ...(withWorkers ? ["", ...formatWorkers(status)] : []),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
+}
+
+function rowOf(map: ClusterMap, status: StatusReply, layout: Layout, mirrors?: readonly MirrorStatus[]): Row {
+  const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage } = status;
+  const nodes = status.nodes.map(nodeRow);
+  const supernodes = superNodeRows(status);
+  const storeLevel = storeLevelOf(map);
   const quorum = quorumRow(status);
   const fields = {
     clusterId,
@@ -121,12 +166,12 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirro
     storeLevel,
     storage: status.storage ?? null,
     mirrors: mirrors?.map(mirrorRow) ?? null,
-    ...(withWorkers && { workers: workerRows(status) }),
+    ...(layout.withWorkers && { workers: workerRows(status) }),
   };
   return {
     key: clusterId,
     json: withOldNames(fields),
-    words: words.join("\n"),
+    words: linesOf(map, status, layout, mirrors).join("\n"),
     news: [clusterNews(status), superNodeNews(status)],
   };
 }

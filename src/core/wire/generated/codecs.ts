@@ -3477,7 +3477,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3497,6 +3497,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 106: m.peers.push(readPeerTimes(r, r.enter())); break;
       case 160: m.badCopiesFound = r.uint64(); break;
       case 168: m.badCopiesRepaired = r.uint64(); break;
+      case 776: m.olderCopiesFound = r.uint64(); break;
       case 178: m.alarms.push(readAlarm(r, r.enter())); break;
       case 186: m.version = r.string(); break;
       case 194: m.run = r.string(); break;
@@ -3563,6 +3564,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.serial != null) w.uint32(648).uint64(m.serial);
   if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
   if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
+  if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0 };
@@ -4209,7 +4211,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4224,6 +4226,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 72: m.partitions = r.uint32(); break;
       case 160: m.badCopiesFound = r.uint64(); break;
       case 168: m.badCopiesRepaired = r.uint64(); break;
+      case 776: m.olderCopiesFound = r.uint64(); break;
       case 177: m.suspicion = r.double(); break;
       case 184: m.flaps = r.uint32(); break;
       case 192: m.heldForMs = r.uint64(); break;
@@ -4271,6 +4274,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
   if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
   if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
+  if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -5707,13 +5711,14 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.after != null) w.uint32(50).string(m.after);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], nextAfter: "", incomplete: "" };
+  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.entries.push(readListedFile(r, r.enter())); break;
       case 18: m.nextAfter = r.string(); break;
       case 26: m.incomplete = r.string(); break;
+      case 34: m.unconfirmed = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5724,9 +5729,10 @@ function writeListFilesReply(w: DirectWriter, m: Message): void {
   if (m.entries != null) for (const value of m.entries) { w.uint32(10).fork(); writeListedFile(w, value); w.ldelim(); }
   if (m.nextAfter != null) w.uint32(18).string(m.nextAfter);
   if (m.incomplete != null) w.uint32(26).string(m.incomplete);
+  if (m.unconfirmed != null) w.uint32(34).string(m.unconfirmed);
 }
 function readListedFile(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", version: 0, sizeBytes: 0, checksum: "", modifiedAtMs: 0, directory: false, link: false };
+  const m: Message = { path: "", version: 0, sizeBytes: 0, checksum: "", modifiedAtMs: 0, directory: false, link: false, copy: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5737,6 +5743,7 @@ function readListedFile(r: StrictReader, outer: number): Message {
       case 40: m.modifiedAtMs = r.int64(); break;
       case 48: m.directory = r.bool(); break;
       case 56: m.link = r.bool(); break;
+      case 66: m.copy = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5751,6 +5758,7 @@ function writeListedFile(w: DirectWriter, m: Message): void {
   if (m.modifiedAtMs != null) w.uint32(40).int64(m.modifiedAtMs);
   if (m.directory != null) w.uint32(48).bool(m.directory);
   if (m.link != null) w.uint32(56).bool(m.link);
+  if (m.copy != null) w.uint32(66).string(m.copy);
 }
 function readFileVersionsRequest(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", limit: 0, below: 0 };

@@ -4,6 +4,7 @@ import type { Client } from "../../../client/connect.ts";
 import type { PutOptions } from "../../../client/types.ts";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { nodeName, type Path } from "../../../core/base/ids.ts";
+import { ROOT } from "../../../core/base/path.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import type { Precondition } from "../../check/history.ts";
 import type { BenchTarget } from "../target.ts";
@@ -22,6 +23,7 @@ export function benchTargetOf(client: Client): BenchTarget {
       for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
       return listing.incomplete === "";
     },
+    countHeld: (node, stopped) => countHeld(client, node, stopped),
     emptyTrash: (directory) => emptyTrash(client, directory),
     // Uses the map, not the SuperNode's status, so that a bench of puts and gets works without the SuperNode.
     describe: async () => {
@@ -34,6 +36,17 @@ export function benchTargetOf(client: Client): BenchTarget {
       };
     },
   };
+}
+
+async function countHeld(client: Client, node: string, stopped: () => boolean): Promise<number | null> {
+  const copies = client.copiesOn(node, client.list(ROOT, { recursive: true, node }));
+  try {
+    for await (const { copy } of copies) if (copy === "unknown" || stopped()) return null;
+    return copies.counts.current;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return null;
+  }
 }
 
 /** Uses a purge, because a removal that bypasses the trash would raise the store level, and miss files that the run removed. */
