@@ -3,16 +3,19 @@
  * versions instead of the pinned ones. QDFS_SDKS_MINIO=1 runs the programs against MinIO, which shows whose fault a failure is.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdirSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { scratch } from "../../../e2e/harness.ts";
+import { ROOT } from "../../../../src/tools/repository.ts";
+import { makeTree, scratch } from "../../../e2e/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { installClients } from "../clients/install.ts";
 import { CLIENTS } from "./all-clients.ts";
 import type { Client, Installed } from "./client.ts";
-import { installConda } from "./installing.ts";
+import { installConda, output } from "./installing.ts";
 import { BUCKET_PREFIX, IsolatedStore } from "./isolated-store.ts";
+import { build } from "./jvm/build.ts";
+import { SDK_2 } from "./jvm/clients.ts";
 import { problemsIn } from "./verdict.ts";
 
 setDefaultTimeout(1_200_000); // a test may have to download and compile its client
@@ -61,6 +64,22 @@ for (const { title, scheme, isRestricted } of SETTINGS) {
         expect({ exitCode, problems: problemsIn(stdout, client) }, details).toEqual({ exitCode: 0, problems: [] });
         // This fails unless the client has really emptied the bucket.
         if (client.lacks?.includes("delete-bucket")) await store.administer("rb", `root/${bucket}`);
+      });
+    }
+
+    if (scheme === "http") {
+      test("a Java program with the default SDK stores a real directory tree and reads it back", async () => {
+        using dir = scratch();
+        const [original, download] = [join(dir.path, "original"), join(dir.path, "download")];
+        // These are more files than one page of a listing holds.
+        for (const folder of ["src", "docs"]) cpSync(join(ROOT, folder), join(original, folder), { recursive: true });
+        makeTree(join(original, "odd names"), 8);
+        const { java } = await build(SDK_2, cache, NEWEST);
+        const { exitCode, stderr } = await store.run({ command: [...java, "Tree", original, download] }, `${BUCKET_PREFIX}tree`);
+        expect(exitCode, stderr).toBe(0);
+        // The program stores only files.
+        await output(["find", original, "-type", "d", "-empty", "-delete"]);
+        expect(await output(["diff", "--recursive", "--brief", original, download])).toBe("");
       });
     }
   });
