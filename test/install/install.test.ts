@@ -1,6 +1,7 @@
 /**
  * Goes each way of docs/start/install.md, outside the checkout, and ends each with a put and a get of real files. Needs root on
- * Debian, on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one.
+ * Debian, on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one. The installs with npm
+ * are in npm.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
@@ -30,13 +31,12 @@ import { LONG } from "../support/long.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
-import { commitSources, User } from "./user.ts";
+import { commitSources, expectCommandWorks, KEY, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
 const reference = (name: string) => block("docs/start/install.md", name);
 const cluster = (name: string) => block("docs/operations/separate-servers.md", name);
 const runbook = (name: string) => block("docs/operations/runbooks.md", name);
-const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };
 const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
 
 let scratch: string;
@@ -59,22 +59,12 @@ function variable(text: string, name: string): string {
   return value;
 }
 
-/** A clone that gets built. The tests of git URLs clone it again, so they start from nothing. */
-const clone = once(async () => {
-  run(["git", "clone", "--quiet", sources, join(scratch, "clone")]);
-  return join(scratch, "clone");
-});
-
-async function userWithClone(): Promise<User> {
-  const user = new User(scratch);
-  symlinkSync(await clone(), join(user.home, "qdfs"));
-  return user;
-}
-
 const release = once(async () => {
   if (process.env.QDFS_RELEASE !== undefined) return realpathSync(process.env.QDFS_RELEASE);
-  await new Running(bash(reference("release")), { cwd: await clone() }).ok();
-  return join(await clone(), "dist");
+  const clone = join(scratch, "clone");
+  run(["git", "clone", "--quiet", sources, clone]);
+  await new Running(bash(reference("release")), { cwd: clone }).ok();
+  return join(clone, "dist");
 });
 
 /** The root file system of a server with Debian and systemd. It is kept with the tools, for the next run. */
@@ -88,26 +78,6 @@ const debian = once(async () => {
   return tar;
 });
 
-/** Runs a cluster with the installed command, and uses it with the command, with S3, and with a browser's first request. */
-async function expectCommandWorks(user: User, qdfs: string, cwd = "."): Promise<void> {
-  const key = `QDFS_S3_ACCESS_KEY=${KEY.accessKey} QDFS_S3_SECRET_KEY=${KEY.secretKey}`;
-  await using up = user.start(`${key} exec ${qdfs} up --temp --nodes 1 --port 0 --s3-port 0 --json`, cwd);
-  const { supernode, s3, processes } = await up.ready();
-  const bucket = { url: `${s3.endpoint}/real`, ...KEY };
-  const address = `export QDFS_SUPERNODE=${supernode}`;
-  await user.run([address, put(qdfs), getObjects(bucket), putObjects(bucket), get(qdfs)].join("\n"), cwd);
-  expect(await user.run(`curl -sSf --noproxy '*' --compressed http://${processes[0].http}`)).toContain("<title>qdfs");
-  if (existsSync(join(user.home, cwd, "node_modules"))) {
-    const program = `import { connect } from "qdfs";
-      const client = await connect({ addresses: ["${supernode}"] });
-      await client.put("/library", (await client.read("/real/bin/bash")).bytes);
-      await client.close();`;
-    writeFileSync(join(user.home, cwd, "program.mjs"), program);
-    await user.run(`${address}; node program.mjs; ${qdfs} cat /library | cmp - /bin/bash`, cwd);
-  }
-  expect(await up.stop()).toBe(0);
-}
-
 describe.if(LONG)("installation", () => {
   beforeAll(async () => {
     tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
@@ -116,53 +86,6 @@ describe.if(LONG)("installation", () => {
     commit = commitSources(sources);
   });
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
-
-  describe("with npm", () => {
-    test("npm start runs a cluster in a fresh clone, keeps its data, and builds only once", async () => {
-      const user = await userWithClone();
-      const command = block("README.md", "start").replace(/#.*/, "").trim();
-      const start = async (commands: string) => {
-        await using up = user.start(`exec ${command} -- --port 0 --s3-port 0 --json`, "qdfs");
-        await user.run(`export QDFS_SUPERNODE=${(await up.ready()).supernode}\n${commands}`);
-        await up.stop();
-        return up.stderr;
-      };
-      expect(await start(put("qdfs/dist/qdfs"))).toContain("build:");
-      await user.run("git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty -m Nothing", "qdfs");
-      expect(await start(get("qdfs/dist/qdfs"))).not.toContain("build:");
-      expect(await user.run("git reset --quiet HEAD^; git status --porcelain", "qdfs")).toBe("");
-    });
-
-    test("the tarball gives the command globally, and the command and the library in a project", async () => {
-      const user = await userWithClone();
-      expect(await user.run(reference("tarball"))).toEndWith(`${VERSION} (commit ${commit})\n`);
-      await expectCommandWorks(user, "qdfs");
-
-      const programmer = new User(scratch);
-      const install = block("docs/guides/library.md", "install")
-        .replace(/^npm pack .*/, "")
-        .replace("./", `${user.home}/`);
-      await programmer.run(
-        `echo {} > package.json; export npm_config_offline=true npm_config_ignore_scripts=true\n${install}`,
-        "app",
-      );
-      expect(await programmer.run("ls node_modules; npx qdfs --version", "app")).toStartWith(`qdfs\n${VERSION} `);
-      await expectCommandWorks(programmer, "node_modules/.bin/qdfs", "app");
-    });
-
-    test("a git URL gives the command globally", async () => {
-      const user = await userWithClone();
-      expect(await user.run(guide("git"))).toEndWith(`${VERSION} (commit ${commit})\n`);
-      await expectCommandWorks(user, "qdfs");
-    });
-
-    test("a git URL gives the command and the library in a project, also with NODE_ENV=production", async () => {
-      const user = await userWithClone();
-      const commands = guide("git").replace("--global ", "").replace(/^qdfs/m, "npx qdfs");
-      expect(await user.run(`echo {} > package.json; export NODE_ENV=production\n${commands}`, "app")).toContain(commit);
-      await expectCommandWorks(user, "node_modules/.bin/qdfs", "app");
-    });
-  });
 
   describe("the executables of a release", () => {
     test("have checksums and licences, and are for the platforms in their names", async () => {
