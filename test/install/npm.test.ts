@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
-import { run } from "../../src/tools/run-command.ts";
 import { LONG } from "../support/long.ts";
 import { block, get, put, Running } from "./shell.ts";
 import { commitSources, expectCommandWorks, User } from "./user.ts";
@@ -46,58 +45,58 @@ describe.if(LONG)("installation with npm", () => {
     return user;
   }
 
-    test("npm start runs a cluster in a fresh clone, keeps its data, and builds only once", async () => {
-      const user = userWithClone();
-      const command = block("README.md", "start").replace(/#.*/, "").trim();
-      const start = async (commands: string) => {
-        await using up = user.start(`exec ${command} -- --port 0 --s3-port 0 --json`, "qdfs");
-        await user.run(`export QDFS_SUPERNODE=${(await up.ready()).supernode}\n${commands}`);
-        await up.stop();
-        return up.stderr;
-      };
-      expect(await start(put("qdfs/dist/qdfs"))).toContain("build:");
-      await user.run("git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty -m Nothing", "qdfs");
-      expect(await start(get("qdfs/dist/qdfs"))).not.toContain("build:");
-      expect(await user.run("git reset --quiet HEAD^; git status --porcelain", "qdfs")).toBe("");
-    });
-
-    test("a clone gives the command globally, also in place of a link to it", async () => {
-      const user = userWithClone();
-      const linked = guide("clone").replace("--install-links", "--ignore-scripts");
-      await user.run("npm run build", "qdfs");
-      for (const commands of [linked, guide("clone")]) expect(await user.run(commands)).toEndWith(`${VERSION} (commit ${commit})\n`);
-      expect(await user.run("readlink -f .local/bin/qdfs")).toStartWith(join(user.home, ".local"));
-      await expectCommandWorks(user, "qdfs");
-    });
-
-    test("the tarball gives the command globally, and the command and the library in a project", async () => {
-      const user = userWithClone();
-      expect(await user.run(guide("tarball"))).toEndWith(`${VERSION} (commit ${commit})\n`);
-      await expectCommandWorks(user, "qdfs");
-
-      const programmer = new User(scratch);
-      const install = block("docs/guides/library.md", "install")
-        .replace(/^npm pack .*/, "")
-        .replace("./", `${user.home}/`);
-      await programmer.run(
-        `echo {} > package.json; export npm_config_offline=true npm_config_ignore_scripts=true\n${install}`,
-        "app",
-      );
-      expect(await programmer.run("ls node_modules; npx qdfs --version", "app")).toStartWith(`qdfs\n${VERSION} `);
-      await expectCommandWorks(programmer, "node_modules/.bin/qdfs", "app");
-    });
-
-    test("a git URL gives the command globally", async () => {
-      const user = userWithClone();
-      expect(await user.run(guide("git"))).toEndWith(`${VERSION} (commit ${commit})\n`);
-      await expectCommandWorks(user, "qdfs");
-    });
-
-    test("a git URL gives the command and the library in a project, also with NODE_ENV=production", async () => {
-      const user = userWithClone();
-      const commands = guide("git").replace("--global ", "").replace(/^qdfs/m, "npx qdfs");
-      expect(await user.run(`echo {} > package.json; export NODE_ENV=production\n${commands}`, "app")).toContain(commit);
-      await expectCommandWorks(user, "node_modules/.bin/qdfs", "app");
-    });
+  test("npm start runs a cluster in a fresh clone, keeps its data, and builds only once", async () => {
+    const user = userWithClone();
+    const command = block("README.md", "start").replace(/#.*/, "").trim();
+    const start = async (commands: string) => {
+      await using up = user.start(`exec ${command} -- --port 0 --s3-port 0 --json`, "qdfs");
+      await user.run(`export QDFS_SUPERNODE=${(await up.ready()).supernode}\n${commands}`);
+      await up.stop();
+      return up.stderr;
+    };
+    expect(await start(put("qdfs/dist/qdfs"))).toContain("build:");
+    await user.run("git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty -m Nothing", "qdfs");
+    expect(await start(get("qdfs/dist/qdfs"))).not.toContain("build:");
+    expect(await user.run("git reset --quiet HEAD^; git status --porcelain", "qdfs")).toBe("");
   });
 
+  test("a clone gives the command globally, also in place of a link to it", async () => {
+    const user = userWithClone();
+    const linked = guide("clone").replace("--install-links", "--ignore-scripts");
+    await user.run("npm run build", "qdfs");
+    for (const commands of [linked, guide("clone")])
+      expect(await user.run(commands)).toEndWith(`${VERSION} (commit ${commit})\n`);
+    expect(await user.run("readlink -f .local/bin/qdfs")).toStartWith(join(user.home, ".local"));
+    await expectCommandWorks(user, "qdfs");
+  });
+
+  test("the tarball gives the command globally, and the command and the library in a project", async () => {
+    const user = userWithClone();
+    expect(await user.run(guide("tarball"))).toEndWith(`${VERSION} (commit ${commit})\n`);
+    await expectCommandWorks(user, "qdfs");
+
+    const programmer = new User(scratch);
+    const install = block("docs/guides/library.md", "install")
+      .replace(/^npm pack .*/, "")
+      .replace("./", `${user.home}/`);
+    await programmer.run(
+      `echo {} > package.json; export npm_config_offline=true npm_config_ignore_scripts=true\n${install}`,
+      "app",
+    );
+    expect(await programmer.run("ls node_modules; npx qdfs --version", "app")).toStartWith(`qdfs\n${VERSION} `);
+    await expectCommandWorks(programmer, "node_modules/.bin/qdfs", "app");
+  });
+
+  test("a git URL gives the command globally", async () => {
+    const user = userWithClone();
+    expect(await user.run(guide("git"))).toEndWith(`${VERSION} (commit ${commit})\n`);
+    await expectCommandWorks(user, "qdfs");
+  });
+
+  test("a git URL gives the command and the library in a project, also with NODE_ENV=production", async () => {
+    const user = userWithClone();
+    const commands = guide("git").replace("--global ", "").replace(/^qdfs/m, "npx qdfs");
+    expect(await user.run(`echo {} > package.json; export NODE_ENV=production\n${commands}`, "app")).toContain(commit);
+    await expectCommandWorks(user, "node_modules/.bin/qdfs", "app");
+  });
+});

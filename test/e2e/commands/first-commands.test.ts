@@ -3,19 +3,17 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../src/tools/repository.ts";
-import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
+import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
+import { block } from "../../install/shell.ts";
 import { LONG } from "../../support/long.ts";
 import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
+import { canRun, IN_NAMESPACES } from "../own-network.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
-/** The PID namespace ends the servers with the shell. */
-const IN_NAMESPACES = ["unshare", ...OWN_NAMESPACES, "--pid", "--mount-proc", "--kill-child", "--", "sh", "-exc"];
 const env = withAdminPath({ PATH: process.env.PATH });
-const canRun = Bun.which("unshare") !== null && Bun.spawnSync([...IN_NAMESPACES, "ip link set lo up"], { env }).success;
-if (!canRun) process.stderr.write("\n*** SKIPPED: cannot create network namespaces here\n");
 
-const README_SERVERS = /```sh design\n(.*?)\n```/s.exec(readFileSync(join(ROOT, "README.md"), "utf8"))?.[1]?.split("\n") ?? [];
+const README_SERVERS = block("README.md", "example").match(/^qdfs .*(?= &$)/gm) ?? [];
 
 const FUNCTIONS = `ip link set lo up
 await() { for _ in $(seq 1200); do grep -qs "$1" ../servers && return; sleep 0.1; done; cat ../servers; return 1; } 2>/dev/null
@@ -29,7 +27,7 @@ async function typed(script: string): Promise<{ said: string; servers: string; d
   const cwd = join(top.path, "empty");
   mkdirSync(cwd);
   symlinkSync(builtBinary(), join(top.path, "qdfs"));
-  await using shell = Bun.spawn([...IN_NAMESPACES, `exec 2>&1\n${FUNCTIONS}\n${script}`], {
+  await using shell = Bun.spawn([...IN_NAMESPACES, "sh", "-exc", `exec 2>&1\n${FUNCTIONS}\n${script}`], {
     cwd,
     env: { PATH: `${top.path}:${env.PATH}`, HOME: top.path, TREE: join(ROOT, "docs") },
     stderr: "ignore",

@@ -1,4 +1,4 @@
-/** Runs the commands of README.md and docs/start, exactly as they are written there. */
+/** Runs the commands of docs/start, exactly as they are written there. readme.test.ts has most of README.md. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -13,34 +13,26 @@ import { TypedDocument } from "../typed.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-test("README.md and the quick start work for a newcomer, line by line", async () => {
-  await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
-  // The harness has built it.
-  await readme.type("start", { "npm start": "dist/qdfs up" });
-  const tour = await readme.type("tour");
+test("the quick start works for a newcomer, line by line", async () => {
+  await using guide = await TypedDocument.open("docs/start/tour.md");
+  await guide.serve("dist/qdfs up"); // what `npm start` runs
+  const tour = await guide.type("tour");
   for (const shown of ["hello, quorum", "exit code 4", "identical", "early-ack", "eventual"]) expect(tour).toContain(shown);
-  const pid = readme.ready("").find(({ id }) => id === "dn-3")?.pid;
-  const killed = await readme.type("kill", { PID: String(pid) });
+  const pid = guide.ready("").find(({ id }) => id === "dn-3")?.pid;
+  const killed = await guide.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
-  expect(await readme.type("bench")).toContain("all as promised");
-  expect(readme.left).toEqual(["use", "more", "design", "machines", "s3"]);
+  expect(await guide.type("bench")).toContain("all as promised");
+  expect(guide.left).toEqual(["s3"]);
 });
 
-test.if(LONG)("the servers of README.md serve its commands, and the S3 client of the quick start", async () => {
+test.if(LONG)("the S3 client of the quick start stores a file", async () => {
   await installClients();
-  await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
-  // first-commands.test.ts runs this block unchanged. Here the servers need free ports.
-  const dataNodes = [1, 2, 3].map((n) => [`--port 500${n}`, `--port 710${n} --data ./dn${n} --supernode 127.0.0.1:7000`]);
-  await readme.type("design", { "--quorum": "--port 7000 --data ./super --quorum", ...Object.fromEntries(dataNodes) });
-  await readme.run("echo ready | qdfs put - /ready --wait 1m");
-  await readme.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
-  const [{ endpoint = "" } = {}] = readme.ready("s3");
+  await using guide = await TypedDocument.open("docs/start/tour.md");
+  await guide.serve("qdfs up --no-s3");
+  await guide.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
+  const [{ endpoint = "" } = {}] = guide.ready("s3");
   const own = { "http://127.0.0.1:9000": endpoint, "=KEY": "=my-key", "=SECRET": "=my-secret AWS_EC2_METADATA_DISABLED=true" };
-  await readme.write("README.md", "some text\n");
-  await readme.type("use", { PID: String(readme.ready("./dn3")[0]?.pid) });
-  await readme.type("more", own);
-  await readme.run("cmp README.md copy.md && cmp README.md from-s3.md");
-  expect(await readme.type("s3", own)).toContain("hello, S3");
+  expect(await guide.type("s3", own)).toContain("hello, S3");
 });
 
 test.if(LONG)("docs/start/moving.md brings the objects of another service", async () => {
@@ -137,5 +129,5 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   await node1.stop();
   await type("three", three);
   expect(await node3.ok(["cat", "/a"])).toBe("hello");
-  expect([...blocks.keys()]).toEqual(["start", "use", "more", "design"]);
+  expect([...blocks.keys()]).toEqual(["start", "example", "failure", "stop", "more", "install"]);
 });

@@ -1,0 +1,117 @@
+/** Types README.md and the page of experiments into one shell, with their default ports and their background jobs. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { ROOT } from "../../../src/tools/repository.ts";
+import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
+import { installClients } from "../../frontends/s3/clients/install.ts";
+import { block } from "../../install/shell.ts";
+import { LONG } from "../../support/long.ts";
+import { expectTranscript } from "../../support/transcript.ts";
+import { builtBinary, scratch } from "../harness.ts";
+import { canRun, IN_NAMESPACES } from "../own-network.ts";
+
+setDefaultTimeout(900_000);
+
+const README = "README.md";
+const EXPERIMENTS = "docs/start/experiments.md";
+
+const textOf = (page: string): string => readFileSync(join(ROOT, page), "utf8");
+const blocksOf = (page: string): string[] => [...textOf(page).matchAll(/^```sh (\S+)$/gm)].map(([, name]) => name);
+
+/** Records what the commands print, and what the servers that they start print later. */
+const recorded = (name: string, commands: string): string => `{ ${commands}\n} >>~/${name}.out 2>&1`;
+
+/** Runs a script that must succeed, in an empty home directory. Returns what it has recorded, by name. */
+async function typed(script: string): Promise<Record<string, string>> {
+  using home = scratch();
+  const env = { PATH: process.env.PATH, HOME: home.path, TMPDIR: home.path, ROOT, DIST: dirname(builtBinary()) };
+  await using shell = Bun.spawn([...IN_NAMESPACES, "bash", "-ec", recorded("shell", `ip link set lo up\n${script}`)], {
+    cwd: home.path,
+    env: withAdminPath({ ...env, AWS_EC2_METADATA_DISABLED: "true" }),
+  });
+  endWithThisProcess(shell);
+  const exit = await shell.exited;
+  const files = readdirSync(home.path).filter((file) => file.endsWith(".out"));
+  const outputs = files.map((file) => [file.replace(".out", ""), readFileSync(join(home.path, file), "utf8")]);
+  expect(exit, outputs.flat().join("\n")).toBe(0);
+  return Object.fromEntries(outputs);
+}
+
+/** Enters a new clone, which is built already. test/install/npm.test.ts runs the real `npm start`. */
+const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist; cp "$ROOT/README.md" .`;
+
+/** A block of the README, with the S3 key that the first `npm start` has printed. */
+function readme(name: string): string {
+  return block(README, name)
+    .replace(/^npm start .*\n/, "dist/qdfs up")
+    .replace(/AWS_ACCESS_KEY_ID=KEY \S+/, () => "$(grep -o -m1 'AWS_ACCESS_KEY_ID=[^ ]* [^ ]*' ~/start.out)");
+}
+
+/** Waits until the server that was started last has printed the words. Fails if it ends. */
+const awaitLine = (name: string, words: string): string =>
+  `until grep -q "${words}" ~/${name}.out; do kill -0 $!; sleep 0.1; done`;
+
+const npmStart = (name: string): string => `${recorded(name, `${readme("start")} &`)}
+  ${awaitLine(name, "AWS_ACCESS_KEY_ID")}`;
+
+/**
+ * Types blocks in another clone and another shell. This reader stops nothing, and goes on after an error.
+ * The shell ends when all its servers have been refused.
+ */
+function carelessReader(name: string, blocks: readonly string[]): string {
+  return `(set +e; disown -a; ${enterClone(name)}
+    ${blocks.map((one) => recorded(`${name}-${one}`, readme(one))).join("\n")}
+    wait)`;
+}
+
+test.if(canRun && LONG)("README.md works from top to bottom, and typing it again elsewhere harms no file", async () => {
+  if (Bun.which("aws") === null) await installClients();
+  // start.test.ts types the last block, which needs three machines.
+  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "more", "install", "machines"]);
+  const type = (name: string): string => recorded(name, readme(name));
+  const store = `qdfs put -r "$ROOT/docs" /kept`;
+  const verify = `qdfs get -r /kept ~/kept; diff -r "$ROOT/docs" ~/kept; rm -r ~/kept`;
+  const said = await typed(`${enterClone("first")}
+    ${npmStart("start")}
+    kill -INT $!; wait $!
+    ${type("example")}
+    cmp hello.txt copy.txt
+    ${store}
+    ${type("failure")}
+    ${awaitLine("failure", "found its existing data")}
+    ${carelessReader("beside-trial", ["start", "example", "failure"])}
+    ${verify}
+    ${type("stop")}
+    ${npmStart("restart")}
+    ${type("more")}
+    cmp README.md from-s3.md
+    ${type("install")}
+    ${store}
+    ${carelessReader("beside-store", ["start", "example", "failure", "more", "install"])}
+    rm -r ~/tmp.* ~/beside-store
+    ${verify}
+    ${recorded("nodes", "~/.local/bin/qdfs nodes --json")}
+    ${recorded("directory", "ls qdfs-data")}`);
+  for (const name of ["example", "failure"]) expectTranscript(textOf(README), name, said[name]);
+  expect(said.start).toContain("Created the new cluster");
+  expect(said.restart).toContain("Found the existing cluster");
+  expect(said.directory).not.toMatch(/supernode-|datanode-/);
+  for (const name of ["trial-start", "trial-example", "store-start", "store-example"])
+    expect(said[`beside-${name}`]).toMatch(/ADDRESS_IN_USE.*7000/);
+  expect(said["beside-store-example"].match(/WRONG_CLUSTER/g)).toHaveLength(3);
+  expect(said["beside-trial-example"].match(/ADDRESS_IN_USE/g)).toHaveLength(4);
+  expect(said.nodes.trim().split("\n")).toHaveLength(3);
+  expect(Object.values(said).join("\n")).not.toContain("a bug in qdfs");
+});
+
+test.if(canRun && LONG)("the experiments print what their page shows", async () => {
+  const names = blocksOf(EXPERIMENTS);
+  const said = await typed(`PATH=$DIST:$PATH\n${names.map((name) => recorded(name, block(EXPERIMENTS, name))).join("\n")}\nwait`);
+  for (const name of names) expectTranscript(textOf(EXPERIMENTS), name, said[name]);
+  // A transcript matches any number, so these check the numbers that the page's text depends on.
+  for (const name of ["slow", "failure", "growth"])
+    expect(said[name].match(/^(put|get) +[1-9].* 0$/gm), `puts and gets without errors in ${said[name]}`).toHaveLength(2);
+  expect(said.growth).toMatch(/^dn-4 +0 +0 +[1-9]/m);
+});
