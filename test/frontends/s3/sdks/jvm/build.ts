@@ -14,7 +14,7 @@ export interface Project {
   readonly isSuperseded?: boolean;
 }
 
-/** These options reduce the CPU time of a JVM that runs for only a few seconds. */
+/** These options make Maven and the compilers cheaper. The clients need the optimizing JIT, which has the fast ciphers. */
 const SHORT_RUN = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 const KOTLIN_COMPILER = "org.jetbrains.kotlin:kotlin-compiler-embeddable:2.4.21";
 const COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
@@ -58,5 +58,5 @@ export async function build(project: Project, cache: string, newest: boolean): P
   const version = new RegExp(`/${artifact}-(\\d[^/]*)\\.jar$`, "m").exec(jars.join("\n"))?.[1];
   if (version === undefined) throw new Error(`Maven did not fetch ${artifact}`);
   // Java ignores HOME, so an SDK would otherwise read the user's own ~/.aws.
-  return { java: ["java", ...SHORT_RUN, "-Duser.home=.", ...classPath], version };
+  return { java: ["java", "-XX:+UseSerialGC", "-Duser.home=.", ...classPath], version };
 }
