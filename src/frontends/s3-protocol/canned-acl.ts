@@ -62,7 +62,9 @@ export function withAclOfGrants(request: S3Request): S3Request {
   if (headers.get("x-amz-acl")) throw new S3Error("InvalidRequest", "A request has x-amz-acl or x-amz-grant headers, not both.");
   let acl = "private";
   for (const name of GRANT_HEADERS) {
-    for (const named of headers.get(name)?.replace(/["\s]/g, "").split(",") ?? []) {
+    for (const sent of headers.get(name)?.split(",") ?? []) {
+      // Policies see the header as it was sent, so the grantee itself must have only one spelling.
+      const named = sent.trim().replace(/^(id|uri)="(.*)"$/, "$1=$2");
       if (name === GRANT_READ && named === `uri=${ALL_USERS}`) acl = PUBLIC_READ;
       else if (named !== `id=${OWNER.ID}`) throw refused(`this grantee in ${name}`, ONLY_THESE);
     }

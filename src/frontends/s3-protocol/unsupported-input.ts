@@ -116,7 +116,8 @@ type Verdict = "keep" | "ignore" | "refuse";
 function judgeHeader(name: string, value: string, rules: InputRules): Verdict {
   if (value === "" && HEADERS_ABSENT_IF_EMPTY.includes(name)) return "ignore";
   if (rules.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-") || !INSTRUCTION.test(name)) return "keep";
-  if (isTurnedOff(name, value) || isChecksumOfNothing(name, value) || name.startsWith("x-amz-copy-source-if-")) return "ignore";
+  if (isTurnedOff(name, value) || isChecksumOfNothing(name, value)) return "ignore";
+  if (name.startsWith("x-amz-copy-source-if-") && !rules.headers.has("x-amz-copy-source")) return "ignore";
   // `x-minio-extract` asks for a file in a ZIP archive, so the client would mistake the answer for that file.
   if (name === "x-minio-extract" || rules.unimplemented?.includes(name)) return "refuse";
   return rules.changesNoObject ? "ignore" : "refuse";

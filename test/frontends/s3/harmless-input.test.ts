@@ -48,6 +48,7 @@ test.each([
   ["PUT", "", { "x-amz-rename-source": "off" }, 501],
   ["PUT", "", { "if-match": "" }, 412],
   ["PUT", "", { "x-amz-copy-source": "" }, 400],
+  ["PUT", "", { "x-amz-copy-source": "photos/source", "x-amz-copy-source-if-match-size": "4" }, 501],
   ["PUT", "", { "x-amz-grant-write": EVERYBODY["x-amz-grant-read"] }, 501],
   ["PUT", "", { "x-amz-grant-read": "id=qdfs, id=somebody" }, 501],
   ["PUT", "", { ...EVERYBODY, "x-amz-acl": "private" }, 400],
@@ -94,6 +95,18 @@ test.each(["Suspended", "Enabled"])("DeleteObjects takes Size as a condition, wi
   expect(await remove(6)).toEqual(["PreconditionFailed", 200]);
   expect(await remove(5)).toEqual([undefined, 404]);
   expect(await remove(5)).toEqual([undefined, 404]);
+});
+
+test("no spelling of a public grant gets past a policy that denies it", async () => {
+  const Condition = { StringLike: { "s3:x-amz-grant-read": "*http://acs.amazonaws.com/groups/global/AllUsers*" } };
+  const Statement = [{ Effect: "Deny", Principal: "*", Action: "s3:PutObject", Resource: "arn:aws:s3:::guarded/*", Condition }];
+  await s3.send("PUT", "/guarded");
+  await s3.send("PUT", "/guarded?policy", JSON.stringify({ Version: "2012-10-17", Statement }));
+  const put = async (group: string) => {
+    const grant = { "x-amz-grant-read": `id="qdfs", uri=http://acs.amazonaws.com/groups/global/${group}` };
+    return (await s3.send("PUT", "/guarded/a", "x", grant)).status;
+  };
+  expect([await put("AllUsers"), await put("All Users"), await put('All"Users')]).toEqual([403, 501, 501]);
 });
 
 test("grant headers set the two ACLs, and a public access block refuses the public one", async () => {
