@@ -64,6 +64,17 @@ test("the first 501 of each kind is logged without secrets, and a flood of kinds
   expect(lines().join()).not.toContain("SECRET");
 });
 
+test.each(["%3D", "%253D"])("a signed URL whose equals signs have become %s is logged without its values", async (equals) => {
+  const { runtime } = cluster;
+  const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
+  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  const target = `/photos/a?AWSAccessKeyId${equals}KEY%26Signature${equals}SECRET`;
+  const request = { method: "PUT", target, address: "127.0.0.1", rawHeaders: ["host", "a"] };
+  await cluster.until(gateway.answer({ ...request, body: (async function* () {})() }));
+  expect(runtime.lines.join()).toContain("the parameter AWSAccessKeyId");
+  expect(runtime.lines.join()).not.toContain("SECRET");
+});
+
 test("after many failures, a line says how many were left out, although a bug was logged in between", async () => {
   const { runtime } = cluster;
   const fail = failingGateway();

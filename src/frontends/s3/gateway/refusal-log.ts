@@ -11,6 +11,8 @@ const PAUSE_MS = 3_600_000;
 const TEXT_CHARS_MAX = 200;
 
 const shortened = (text: string): string => text.slice(0, TEXT_CHARS_MAX).toWellFormed();
+/** If a client encodes a whole query once too often, its values and its signature become a part of a parameter's name. */
+const withoutValues = (message: string): string => message.replace(/([=%]).*/s, "$1...");
 
 export class RefusalLog {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -25,7 +27,7 @@ export class RefusalLog {
   note(error: unknown, request: S3Request, api?: string): void {
     const { clock, log } = this.#runtime;
     if (!(error instanceof S3Error) || error.code !== "NotImplemented" || clock.monotonicMs() < this.#pausedUntilMs) return;
-    const [operation, why] = [api ?? operationNameOf(request), shortened(error.message)];
+    const [operation, why] = [api ?? operationNameOf(request), shortened(withoutValues(error.message))];
     const kind = `${operation} ${why}`;
     if (this.#kinds.has(kind)) return;
     this.#kinds.add(kind);
