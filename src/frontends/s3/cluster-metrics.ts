@@ -24,8 +24,8 @@ const OF_CLUSTER: readonly string[] = [
   "/minio/metrics/v3/cluster",
 ];
 const OF_GATEWAY = "/minio/v2/metrics/node";
-/** MinIO's other groups of metrics, for which `mc admin prometheus generate` also writes jobs. */
-const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3\/)/;
+/** MinIO's other groups of metrics and its version 3, for which `mc admin prometheus generate` also writes jobs. */
+const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|$))/;
 
 export interface MetricsAccess {
   /** Everybody may read the metrics. */
@@ -77,8 +77,10 @@ export class ClusterMetrics {
     if (query.includes("Signature=")) return undefined;
     const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
     // Without a bearer token or public metrics, this may be a read from a public bucket called minio.
-    const isOtherGroup = OTHERS.test(path) && (bearer !== undefined || this.#parts.isPublic);
-    return path === OF_GATEWAY || OF_CLUSTER.includes(path) || isOtherGroup ? this.#answer(path, bearer, arrival) : undefined;
+    if (OTHERS.test(path) && bearer === undefined && !this.#parts.isPublic) return undefined;
+    return path === OF_GATEWAY || OF_CLUSTER.includes(path) || OTHERS.test(path)
+      ? this.#answer(path, bearer, arrival)
+      : undefined;
   }
 
   async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {

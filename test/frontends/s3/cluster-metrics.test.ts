@@ -42,6 +42,10 @@ test("every job of `mc admin prometheus generate` can be scraped, and only with 
     expect([answer.status, await answer.text()]).toEqual([200, expect.stringMatching(/^# .*\/minio\/v2\/metrics\/cluster/)]);
     expect((await get(path, "wrong")).status).toBe(403);
   }
+  // Without a token, the path names an object.
+  await s3.send("PUT", "/minio");
+  await s3.send("PUT", "/minio/metrics/v3", "an object", { "x-amz-acl": "public-read" });
+  expect(await (await fetch(`${s3.gateway.endpoint}/minio/metrics/v3`)).text()).toBe("an object");
 });
 
 test("public metrics need no token, and a bucket called minio still works", async () => {
