@@ -23,6 +23,8 @@ export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "befor
   readonly olderMs?: number | undefined;
   /** Only what was deleted, replaced or begun by this time. */
   readonly untilMs?: number | undefined;
+  /** Leaves the tombstones to retention. Erasing one gives a gap to every watcher that is behind, whatever it watches. */
+  readonly keepsTombstones?: boolean;
   /** Awaited before anything is deleted. Only what was deleted, replaced or begun by this time will be purged. */
   readonly onCutOff?: (beforeMs: number) => Promise<void>;
   readonly onProgress?: (counts: PurgeCounts) => void;
@@ -56,13 +58,14 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
   );
   await options.onCutOff?.(beforeMs);
   const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
+  const plan = Object.values(PurgeStep).filter((step) => !options.keepsTombstones || step !== PurgeStep.TOMBSTONES);
 
   // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.
   let moving = [...holder.map.partitions.keys()];
   let earlier = NOTHING_PURGED;
   for (let passes = 1; ; passes += 1) {
     const before = holder.map.partitions;
-    const pass = await purgeOnce(ports, scope, (counts) => options.onProgress?.(continued(earlier, counts)));
+    const pass = await purgeOnce(ports, scope, plan, (counts) => options.onProgress?.(continued(earlier, counts)));
     const purged = { ...pass, ...continued(earlier, pass) };
     if (dryRun || pass.absent.length > 0) return { ...purged, movingPartitions: 0 };
     // Without a fresh map, it is unknown whether any partition was at rest.
@@ -81,13 +84,18 @@ function continued(earlier: PurgeCounts, latest: PurgeCounts): PurgeCounts {
   return { ...sum, trashFiles, lockedVersions, unfinishedBytes, waitingTombstones, failures };
 }
 
-async function purgeOnce(ports: ReadPorts, scope: PurgeScope, onProgress: (counts: PurgeCounts) => void): Promise<Pass> {
+async function purgeOnce(
+  ports: ReadPorts,
+  scope: PurgeScope,
+  steps: readonly PurgeStep[],
+  onProgress: (counts: PurgeCounts) => void,
+): Promise<Pass> {
   const { holder, runtime } = ports;
   const id = runtime.random.hex(16);
   const nodes = [...new Set(holder.map.partitions.flatMap(replicasOf))].sort((a, b) => a - b);
   const replies = new Map<NodeNumber, PurgeReply>();
   const absent = new Map<NodeNumber, string>();
-  for (const step of Object.values(PurgeStep)) {
+  for (const step of steps) {
     const request = { ...scope, id, step, absent: [...absent.keys()] };
     const working = new Set(nodes.filter((node) => !absent.has(node)));
     const { promise: allDone, resolve } = withResolver();
@@ -99,7 +107,7 @@ async function purgeOnce(ports: ReadPorts, scope: PurgeScope, onProgress: (count
         onProgress(sumOf([...replies.values()]));
         if (typeof reply === "string" || reply.done) working.delete(node);
         if (working.size === 0) resolve();
-        if (absent.has(node) || (step === PurgeStep.TOMBSTONES && !working.has(node))) return;
+        if (absent.has(node) || (step === steps.at(-1) && !working.has(node))) return;
         if (!working.has(node)) await Promise.race([allDone, sleep(runtime.timers, KEEP_ALIVE_MS)]);
       } while (working.size > 0);
     };

@@ -9,7 +9,18 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, countChanges, fails, isRunning, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
+import {
+  builtBinary,
+  countChanges,
+  fails,
+  follow,
+  isRunning,
+  PATIENCE_MS,
+  putText,
+  scratch,
+  startCluster,
+  until,
+} from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -95,6 +106,19 @@ test("--cleanup leaves no file behind, not even in the trash, and keeps the tras
   expect(await cluster.rows(["trash"])).toMatchObject([{ path: other }]);
   expect(await cluster.rows(["status"])).toMatchObject([{ storeLevel: 0 }]);
   expect((await cluster.run(["ls", directory])).exit).toBe(3);
+});
+
+test("--cleanup gives no gap to a paused watcher of another directory", async () => {
+  const firstLine = async (...args: readonly string[]) => {
+    const { promise, resolve } = Promise.withResolvers<{ position: string }>();
+    const watcher = follow(cluster, ["watch", "/photos", ...args], resolve);
+    return await promise.finally(watcher.kill);
+  };
+  const { position } = await firstLine();
+  await bench("--files", "3", "--count", "1", "--cleanup");
+  await putText(cluster, "/photos/a", "a");
+  await cluster.ok(["ls"]); // waits until the SuperNode has read all changes
+  expect(await firstLine("--after", position)).toMatchObject({ path: "/photos/a" });
 });
 
 describe("several processes", () => {

@@ -52,7 +52,10 @@ async function countHeld(client: Client, node: string, stopped: () => boolean): 
 /** Uses a purge, because a removal that bypasses the trash would raise the store level, and miss files that the run removed. */
 async function emptyTrash(client: Client, directory: Path): Promise<string> {
   try {
-    const { skipped, absent, causes, failures, movingPartitions } = await client.purge(directory, { trash: true });
+    const { skipped, absent, causes, failures, movingPartitions } = await client.purge(directory, {
+      trash: true,
+      keepsTombstones: true,
+    });
     if (skipped.length > 0) return "their bucket has versioning or --keep";
     if (absent.length > 0) return `${absent.map(({ node }) => node).join(", ")} did not take part`;
     if (movingPartitions > 0) return "partitions are moving between DataNodes";
