@@ -348,7 +348,7 @@ export class Client implements FileClient {
   }
 
   list(prefix: string, options: ListOptions = {}): Listing {
-    return this.#listing(prefix, ListKind.FILES, options);
+    return new Listing(this.#ports, checkedDirectory(prefix), ListKind.FILES, options);
   }
 
   /** Asks a DataNode which of these listed files it holds. If it does not answer, their state is unknown. */
@@ -369,12 +369,7 @@ export class Client implements FileClient {
   }
 
   trash(prefix: string, options: ListingOptions = {}): Listing {
-    return this.#listing(prefix, ListKind.TRASH, { recursive: true, ...options });
-  }
-
-  #listing(prefix: string, kind: ListKind, options: ListingOptions): Listing {
-    const node = options.node === undefined ? undefined : parseNodeSelector(String(options.node))(this.map);
-    return new Listing(this.#ports.superNodes, checkedDirectory(prefix), kind, { ...options, node });
+    return new Listing(this.#ports, checkedDirectory(prefix), ListKind.TRASH, { recursive: true, ...options });
   }
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {

@@ -3,7 +3,18 @@ import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
 import type { ListEntry, Version } from "../../src/core/wire/messages.ts";
-import { HELD_ABSENT, held, type Script, silence, someBytes, testCluster, testHead, testVersion } from "./fakes.ts";
+import {
+  HELD_ABSENT,
+  held,
+  type Script,
+  silence,
+  someBytes,
+  testCluster,
+  testHead,
+  testMap,
+  testNode,
+  testVersion,
+} from "./fakes.ts";
 
 const listed = testVersion(2, someBytes(40));
 const entry: ListEntry = { ...listed, path: "/f", directory: false, link: false };
@@ -39,4 +50,18 @@ test("a refusal for one file does not hide the others", async () => {
   const script: Script = ({ read }) => (read?.path === "/bad" ? new QdfsError("CORRUPT", "planted") : holding(listed));
   const { copies } = await ask(script, [{ ...entry, path: "/bad" }, ...Array(200).fill(entry)]);
   expect(copies).toMatchObject({ counts: { current: 200, unknown: 1 }, cause: "planted" });
+});
+
+test.each(["n4:5004", "5004"])("a listing finds the DataNode at %s, which joined after the client connected", async (node) => {
+  let map = testMap({ nextNode: 4 });
+  const cluster = testCluster(() => map);
+  const asked: number[] = [];
+  cluster.control.others.list = async (request) => {
+    asked.push(request.node);
+    return { entries: [], more: false, incomplete: "", ageMs: 0, prefixIsFile: false };
+  };
+  const client = await cluster.client();
+  map = testMap({ version: 2, nextNode: 5, nodes: [...map.nodes, { ...testNode(4), grpc: "n4:5004" }] });
+  await cluster.run(Array.fromAsync(client.list("/", { node })));
+  expect(asked).toEqual([4]);
 });

@@ -1,12 +1,19 @@
-import { type NodeNumber, nodeNamed, type Path } from "../../core/base/ids.ts";
+import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.ts";
+import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
 import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../core/limits.ts";
 import { type ListEntry, ListKind } from "../../core/wire/messages.ts";
+import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
 
 /** Whether another SuperNode may know more. */
 export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: string; readonly ageMs?: number }): boolean {
   return incomplete !== "" || ageMs > CATALOGUE_BEHIND_MS;
+}
+
+interface ListingPorts {
+  readonly superNodes: SuperNodes;
+  readonly holder: MapHolder;
 }
 
 export interface ListingOptions extends ListOptions {
@@ -25,18 +32,26 @@ export class Listing implements AsyncIterable<ListEntry> {
   ageMs = 0;
   /** The prefix is the path of a file, which is the only entry. */
   prefixIsFile = false;
-  readonly #superNodes: SuperNodes;
+  readonly #ports: ListingPorts;
   readonly #prefix: Path;
   readonly #kind: ListKind;
   readonly #options: ListingOptions;
-  readonly #node: NodeNumber;
+  readonly #select: NodeSelector | undefined;
 
-  constructor(superNodes: SuperNodes, prefix: Path, kind: ListKind, options: ListingOptions) {
-    this.#superNodes = superNodes;
+  constructor(ports: ListingPorts, prefix: Path, kind: ListKind, options: ListingOptions) {
+    this.#ports = ports;
     this.#prefix = prefix;
     this.#kind = kind;
     this.#options = options;
-    this.#node = options.node === undefined ? 0 : nodeNamed(String(options.node));
+    this.#select = options.node === undefined ? undefined : parseNodeSelector(String(options.node));
+  }
+
+  /** A name keeps its meaning. An address needs a fresh map, which a client that only lists would never fetch. */
+  async #findNode(select: NodeSelector): Promise<NodeNumber> {
+    const { holder } = this.#ports;
+    const number = parseNodeName(String(this.#options.node));
+    if (number === undefined || number >= holder.map.nextNode) await holder.refreshAnew();
+    return select(holder.map);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ListEntry, undefined> {
@@ -49,20 +64,21 @@ export class Listing implements AsyncIterable<ListEntry> {
       withMoved,
     } = this.#options;
     const isTrash = this.#kind === ListKind.TRASH;
+    const node = this.#select === undefined ? 0 : await this.#findNode(this.#select);
     let after = this.#options.after ?? "";
     let left = limit;
     for (let more = true; more && left > 0; ) {
       const request = {
         prefix: this.#prefix,
         recursive,
-        node: this.#node,
+        node,
         limit: Math.min(left, LIST_PAGE_MAX),
         after,
         eventual,
         kind: this.#kind,
-        ...(isTrash && !withEmpty && this.#node === 0 && { restorable: true, withoutMoved: !withMoved }),
+        ...(isTrash && !withEmpty && node === 0 && { restorable: true, withoutMoved: !withMoved }),
       };
-      const page = await this.#superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
+      const page = await this.#ports.superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;
