@@ -9,6 +9,9 @@ import { CONNECT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { MapReply } from "../../core/wire/messages.ts";
 
+/** Where `qdfs up` of 0.5.0 and earlier runs its first DataNode by default. */
+const OLD_UP_DATANODE = "127.0.0.1:7101";
+
 /** A DataNode that was given neither a directory nor a cluster. */
 export interface TrialNode {
   readonly dataDir: string;
@@ -31,10 +34,17 @@ export async function clusterOfTrial(runtime: Runtime, { dataDir, port, supernod
     const hint = `${forTrial}. To join on purpose, run the command that \`qdfs token create --node\` prints`;
     throw new QdfsError("ACCESS_DENIED", `${supernode} belongs to a secure cluster. ${refusal}`, { hint });
   });
-  if (!isSupervised(reply.launch)) return reply.map.clusterId;
+  if (!isStore(reply)) return reply.map.clusterId;
   const join = shellCommand`qdfs datanode --port ${String(port)} --data DIR --supernode ${supernode}`;
   const hint = `${forTrial}. To join on purpose, which moves some of the cluster's files to DIR: ${join}`;
   throw new QdfsError("WRONG_CLUSTER", `${supernode} belongs to ${formatCluster(reply)}. ${refusal}`, { hint });
+}
+
+/** Whether `qdfs server` or `qdfs up` runs the cluster. Before 0.6.0, `qdfs up` is recognized only by its ports. */
+export function isStore({ launch, version, map }: Pick<MapReply, "launch" | "version" | "map">): boolean {
+  return (
+    isSupervised(launch) || (Bun.semver.satisfies(version, "<0.6.0") && map.nodes.some(({ grpc }) => grpc === OLD_UP_DATANODE))
+  );
 }
 
 /** Adds to an ADDRESS_IN_USE error which server has the port, if that is a server of an open cluster. */
@@ -73,8 +83,9 @@ async function askMap(runtime: Runtime, address: string): Promise<MapReply> {
   }
 }
 
-function formatCluster({ map, launch }: MapReply): string {
-  if (!isSupervised(launch)) return `cluster ${map.clusterId}`;
+function formatCluster(reply: MapReply): string {
+  const { map, launch } = reply;
+  if (!isStore(reply)) return `cluster ${map.clusterId}`;
   const where = launch?.storeData ? ` in ${launch.storeData}` : "";
   return `cluster ${map.clusterId}, which \`qdfs server\`, \`qdfs up\` or \`npm start\` runs${where}`;
 }
