@@ -5,6 +5,11 @@ import { Output } from "../../src/cli/output/output.ts";
 
 class Printed extends Output {
   readonly rows: object[] = [];
+  readonly notices: string[] = [];
+
+  override notice(text: string): void {
+    this.notices.push(text);
+  }
 
   override row(result: object): void {
     this.rows.push(result);
@@ -32,4 +37,15 @@ test("a row is printed again only if there is news about it, and with its time",
     { time, key: "b", state: "down", load: 5 },
     { time, key: "c", state: "up", load: 3, gone: true },
   ]);
+});
+
+test("each remark is printed once, even if another one is already shown", async () => {
+  const moments: Moment[] = [
+    { rows: [], remarks: { "dn-1": "dn-1 should hold 1 file" } },
+    { rows: [], remarks: { "dn-1": "dn-1 should hold 2 files", rebalance: "rebalancing" } },
+  ];
+  const look = async () => moments.shift() ?? Promise.reject(new Error("over"));
+  const output = new Printed({ json: true, quiet: false, verbose: false });
+  await expect(show(output, { look, changed: async () => {} }, true)).rejects.toThrow("over");
+  expect(output.notices).toEqual(["dn-1 should hold 1 file", "rebalancing"]);
 });

@@ -94,8 +94,8 @@ export interface Row {
 export interface Moment {
   readonly rows: readonly Row[];
   readonly title?: string;
-  /** Shown below the rows on a screen, otherwise on stderr. */
-  readonly remark?: string;
+  /** Shown below the rows on a screen, otherwise on stderr. A remark keeps its key while its figures change. */
+  readonly remarks?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -115,13 +115,14 @@ export async function show(output: Output, view: View<Moment>, isWatched: boolea
 
 const NOTHING: Moment = { rows: [] };
 
-function linesOf({ title, rows, remark }: Moment): readonly string[] {
+function linesOf({ title, rows, remarks = {} }: Moment): readonly string[] {
   const parts = [...(title === undefined ? [] : [title]), ...rows.map(({ words }) => words)];
-  return [...parts, ...(remark === undefined ? [] : ["", remark])].flatMap((part) => part.split("\n"));
+  const below = Object.values(remarks);
+  return [...parts, ...(below.length === 0 ? [] : ["", ...below])].flatMap((part) => part.split("\n"));
 }
 
 /** Rows that have gone are printed once more, and marked. A remark is printed when it first appears. */
-function printChanges(output: Output, before: Moment, { title, rows, remark }: Moment, stamp: object): void {
+function printChanges(output: Output, before: Moment, { title, rows, remarks = {} }: Moment, stamp: object): void {
   const newsOf = ({ json, words, news }: Row) => JSON.stringify(news ?? (output.options.json ? json : words));
   const old = new Map(before.rows.map((row) => [row.key, row]));
   let heading = title === undefined ? "" : `${title}\n`;
@@ -133,5 +134,5 @@ function printChanges(output: Output, before: Moment, { title, rows, remark }: M
     heading = "";
   }
   for (const { json, words } of old.values()) output.row({ ...stamp, ...json, gone: true }, `${words}  (gone)`);
-  if (remark !== undefined && before.remark === undefined) output.notice(remark);
+  for (const [key, remark] of Object.entries(remarks)) if (before.remarks?.[key] === undefined) output.notice(remark);
 }

@@ -164,11 +164,12 @@ export function formatBadCopies(rows: readonly NodeRow[]): readonly string[] {
     });
 }
 
-/** A line for each DataNode that may lack files that its row counts, because it does not answer or has not caught up. */
-export function formatUnconfirmed(rows: readonly NodeRow[]): readonly string[] {
-  return rows
+/** A line for each DataNode, by its name, that may lack files that its row counts: it is down, or has not caught up. */
+export function formatUnconfirmed(rows: readonly NodeRow[]): Readonly<Record<string, string>> {
+  const lines = rows
     .filter(({ state, files, catchingUp }) => files > 0 && (catchingUp > 0 || !["up", "draining"].includes(state)))
-    .map(({ id, files }) => `${id} should hold ${formatFiles(files)}, but may have missed recent writes`);
+    .map(({ id, files }) => [id, `${id} should hold ${formatFiles(files)}, but may have missed recent writes`]);
+  return Object.fromEntries(lines);
 }
 
 /** What the quorum means, for readers who do not know n, w and r. A quorum that is changing needs the full description. */

@@ -50,7 +50,7 @@ export class NodesCommand extends ClientCommand {
 }
 
 function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean, isJson: boolean): Moment {
-  if (nodes.length === 0) return { rows: [], remark: "no DataNode has joined yet" };
+  if (nodes.length === 0) return { rows: [], remarks: { empty: "no DataNode has joined yet" } };
   const all = nodes.map(nodeRow);
   // A watch needs one line for each DataNode. Otherwise the last row takes the lines that a narrow terminal adds.
   const [title, ...lines] = tableLines(all, nodeColumns(all), isWatched ? Number.POSITIVE_INFINITY : undefined);
@@ -60,6 +60,9 @@ function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean, isJson:
     words: lines.slice(index, index === all.length - 1 ? undefined : index + 1).join("\n"),
     news: nodeNews(node),
   }));
-  const remark = [...(isJson ? [] : formatUnconfirmed(all)), ...(rebalance ? formatRebalance(rebalance) : [])].join("\n");
-  return { title, rows, ...(remark !== "" && { remark }) };
+  const remarks = {
+    ...(!isJson && formatUnconfirmed(all)),
+    ...(rebalance && { rebalance: formatRebalance(rebalance).join("\n") }),
+  };
+  return { title, rows, remarks };
 }

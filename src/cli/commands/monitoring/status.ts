@@ -93,8 +93,8 @@ export class StatusCommand extends ClientCommand {
         const mirrors = await mirrorsIfAny(client, status);
         const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
         const alarms = [...disks.map(({ what }) => what), ...status.alarms];
-        const remark = output.options.json ? "" : formatUnconfirmed(status.nodes.map(nodeRow)).join("\n");
-        return { rows: [rowOf(map, { ...status, alarms }, layout, mirrors)], ...(remark !== "" && { remark }) };
+        const remarks = output.options.json ? {} : formatUnconfirmed(status.nodes.map(nodeRow));
+        return { rows: [rowOf(map, { ...status, alarms }, layout, mirrors)], remarks };
       };
       await show(output, { look }, this.watch);
       if (isBrief && !this.watch) output.text("\n`qdfs status -v` shows more, and explains it.");
