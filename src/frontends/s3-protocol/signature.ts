@@ -127,10 +127,12 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
 /** The SHA-256 of the body in hex, or a keyword for how the body is signed. @throws S3Error InvalidRequest */
 export function contentSha256({ headers, query }: S3Request): string {
   const said = headers.get("x-amz-content-sha256") ?? query.get("X-Amz-Content-Sha256");
-  if (said === undefined && headers.get("authorization")?.startsWith(ALGORITHM)) {
-    throw new S3Error("InvalidRequest", "The header x-amz-content-sha256 is missing.");
-  }
-  return said ?? "UNSIGNED-PAYLOAD";
+  if (said !== undefined) return said;
+  if (!headers.get("authorization")?.startsWith(ALGORITHM)) return "UNSIGNED-PAYLOAD";
+  // curl 7 omits the header. Without a body, the hash is known anyway.
+  if ((headers.get("content-length") ?? "0") === "0" && !headers.has("transfer-encoding")) return sha256Hex("");
+  const advice = "Set it to the SHA-256 of the body in hex, or to UNSIGNED-PAYLOAD.";
+  throw new S3Error("InvalidRequest", `The header x-amz-content-sha256 is missing. ${advice}`);
 }
 
 /** @throws S3Error InvalidAccessKeyId, ServiceUnavailable, or the claim's own fault */
@@ -142,9 +144,11 @@ export function signerOf(
   const fields = credential.split("/");
   const [day = "", region = "", service, end] = fields.splice(-4);
   const accessKey = fields.join("/");
-  if (service !== wanted || end !== "aws4_request" || fields.length === 0 || !date.startsWith(`${day}T`)) {
+  if (end !== "aws4_request" || fields.length === 0 || !date.startsWith(`${day}T`)) {
     throw new S3Error(fault, `The credential must be KEY/DATE/REGION/${wanted}/aws4_request, with the date of the request.`);
   }
+  if (service !== wanted)
+    throw new S3Error(fault, `The request is signed for another service. Set the service to ${wanted} in the client.`);
   const scope = [day, region, service, end].join("/");
   const key = signingKey(secretOf(accessKey, secrets, token), scope);
   return { accessKey, scope, sign: (text) => new Bun.CryptoHasher("sha256", key).update(text).digest("hex") };

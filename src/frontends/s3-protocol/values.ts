@@ -22,6 +22,11 @@ export function isTrue(name: string, text: string | undefined): boolean {
   return value === "true" || value === "1";
 }
 
+/** Whether an If-Match or If-None-Match header stands for every ETag. Some libraries put quotes around any value. */
+export function isWildcard(condition = ""): boolean {
+  return ["*", '"*"'].includes(condition.trim());
+}
+
 /** As `timeIn`. @throws S3Error InvalidArgument */
 export function parseTime(name: string, text: string): number {
   const ms = timeIn(text);

@@ -166,3 +166,42 @@ test.each([
   const part = (await s3.send("PUT", `/photos/copy?uploadId=${id}&partNumber=1`, "", headers)).xml;
   expect([part?.textOf("Code"), part?.textOf("ETag")]).toEqual([copy?.textOf("Code"), copy?.textOf("ETag")]);
 });
+
+/** Signs as curl 7 does: with the hash of an empty body, which it sends in no header. */
+function withoutBodyHash(method: string, path: string): { url: string; headers: Record<string, string> } {
+  const name = "x-amz-content-sha256";
+  const { url, headers } = signed(method, path, { signQuery: false, extraHeadersToIgnore: { [name]: true } });
+  return { url, headers: Object.fromEntries(Object.entries(headers).filter(([one]) => one.toLowerCase() !== name)) };
+}
+
+test("only a request with a body needs x-amz-content-sha256, and its error says what to send", async () => {
+  const send = async (method: string, body: string | ReadableStream | null = null) => {
+    const { url, headers } = withoutBodyHash(method, "/photos/curl");
+    const answer = await fetch(url, { method, headers, body });
+    return [answer.status, await answer.text()];
+  };
+  await s3.send("PUT", "/photos/curl", "old");
+  for (const body of ["new", new Blob(["new"]).stream().pipeThrough(new TransformStream())])
+    expect(await send("PUT", body)).toEqual([400, expect.stringContaining("UNSIGNED-PAYLOAD")]);
+  expect(await send("GET")).toEqual([200, "old"]);
+  expect(await send("PUT")).toEqual([200, ""]);
+  expect(await send("DELETE")).toEqual([204, ""]);
+});
+
+test("a client that signs for no service is told which one to set", async () => {
+  const answer = await fetch(signed("GET", "/photos/a").url.replace("%2Fs3%2F", "%2F%2F"));
+  expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("Set the service to s3 in the client.")]);
+});
+
+test("the wildcard of a condition may be quoted like an ETag", async () => {
+  const write = async (name: string, body: string) => (await s3.send("PUT", "/photos/once", body, { [name]: '"*"' })).status;
+  expect(await write("if-match", "early")).toBe(404);
+  expect([await write("if-none-match", "first"), await write("if-none-match", "second")]).toEqual([200, 412]);
+  expect((await s3.send("GET", "/photos/once")).text).toBe("first");
+  expect(await write("if-match", "third")).toBe(200);
+});
+
+test.each(["list-type=1", "list-type=2", "versions", "uploads"])("the listing ?%s accepts encoding-type=Url", async (kind) => {
+  const { status, xml } = await s3.send("GET", `/photos?${kind}&encoding-type=Url&prefix=a%20b`);
+  expect([status, xml?.textOf("Prefix")]).toEqual([200, "a%20b"]);
+});

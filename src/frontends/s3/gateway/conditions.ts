@@ -10,6 +10,7 @@ import { etagOf, validatorsOf } from "../../s3-protocol/attributes.ts";
 import { refuseLeftOut } from "../../s3-protocol/find-version.ts";
 import { invalidValue, noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
+import { isWildcard } from "../../s3-protocol/values.ts";
 import type { Call } from "./call.ts";
 
 /** The condition of a deletion on the size of the object. */
@@ -17,7 +18,7 @@ export const IF_SIZE = "x-amz-if-match-size";
 
 /** True if `list` contains the ETag, as "etag" or W/"etag", or is "*". */
 function names(list: string, etag: string): boolean {
-  if (list.trim() === "*") return true;
+  if (isWildcard(list)) return true;
   return list.split(",").some(
     (one) =>
       one
@@ -96,7 +97,7 @@ export async function conditionally<Result>(
 ): Promise<Result> {
   const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
   if (match === undefined && noneMatch === undefined && header(call, IF_SIZE) === undefined) return await work();
-  const isCreation = match === undefined && noneMatch?.trim() === "*";
+  const isCreation = match === undefined && isWildcard(noneMatch);
   const expected = isCreation ? undefined : await matching(call, path);
   try {
     return await work(unchanged(expected));

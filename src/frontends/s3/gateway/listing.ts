@@ -100,7 +100,7 @@ export function nameInToken({ request: { query } }: Call): string | undefined {
 export function encoder(call: Call): (key: string) => string {
   const encoding = call.request.query.get("encoding-type");
   if (encoding === undefined) return (key) => key;
-  if (encoding !== "url") throw invalidValue("encoding-type", encoding);
+  if (encoding.toLowerCase() !== "url") throw invalidValue("encoding-type", encoding);
   return (key) => encodeURIComponent(key).replaceAll("%2F", "/");
 }
 
