@@ -9,7 +9,7 @@ import { PUBLIC_READ } from "../s3-protocol/canned-acl.ts";
 import type { S3Request } from "../s3-protocol/request.ts";
 import { copySource, type Target } from "../s3-protocol/target.ts";
 import type { SupportedOptions } from "../s3-protocol/unsupported-input.ts";
-import { isWildcard, isTrue, oneOf } from "../s3-protocol/values.ts";
+import { isTrue, isWildcard, oneOf } from "../s3-protocol/values.ts";
 import { type Action, OF_VERSION } from "./policy/actions.ts";
 
 /** One permission that a request requires. For an action on a bucket, `key` is "". */
@@ -68,7 +68,8 @@ function impliedActions(call: OperationRequest): readonly Action[] {
   const sent = (name: string): string => usedHeader(call, name) ?? "";
   const isOn = (name: string): boolean => isTrue(name, sent(name));
   // The result of a write that is conditional on an ETag reveals the ETag, so it also requires GetObject.
-  const comparesEtag = (): boolean => ["if-match", "if-none-match"].some((name) => sent(name).trim() !== "" && !isWildcard(sent(name)));
+  const comparesEtag = (): boolean =>
+    ["if-match", "if-none-match"].some((name) => sent(name).trim() !== "" && !isWildcard(sent(name)));
   const bypass = () => isOn("x-amz-bypass-governance-retention") && "BypassGovernanceRetention";
   const only = (...actions: readonly (Action | false)[]) => actions.filter((one) => one !== false);
   switch (call.operation.action) {

@@ -38,6 +38,7 @@ export const COMMON_HEADERS: readonly string[] = [
 export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
   "it describes the client or its way here": ["x-amz-user-agent", "x-amz-api-version", "x-amz-cf-id", "x-amz-bucket-region"],
   "a key that may change a policy is never locked out by one": ["x-amz-confirm-remove-self-bucket-access"],
+  "it has a meaning only in a presigned URL, but some signers also send it as a header": ["x-amz-expires", "x-amz-signedheaders"],
   "nobody pays for requests": ["x-amz-request-payer"],
   "it offers something that the answer need not use": ["x-amz-te", "x-amz-checksum-mode", "x-amz-object-attributes"],
   "no object is being restored from an archive, so none has that attribute": ["x-amz-optional-object-attributes"],

@@ -31,6 +31,7 @@ test.each([
 
 test.each([
   ["?response-content-type=text%2Fhtml&trace=7", {}],
+  ["", { "x-amz-expires": "300", "x-amz-signedheaders": "host" }],
   ["", { "x-amz-grant-read": "", "x-amz-sdk-checksum-algorithm": "", "x-amz-checksum-algorithm": "" }],
   ["", { "x-amz-copy-source-if-match": '"0"', "x-amz-server-side-encryption-bucket-key-enabled": "false" }],
   ["", { "x-amz-object-lock-legal-hold": "OFF", "x-amz-object-lock-event-hold": "OFF" }],
