@@ -163,3 +163,9 @@ test("every function of the library has an example", () => {
   const examples = [...read("docs/guides/library.md").matchAll(/^```ts$.*?^```$/gms)].join("\n");
   expect(functions.filter((name) => !examples.includes(`client.${name}(`))).toEqual([]);
 });
+
+test("no command for new users ends in a comment, which an interactive zsh would pass as arguments", () => {
+  const isForNewUsers = (document: string): boolean => document === "README.md" || document.startsWith("docs/start/");
+  const hasComment = (commands: string): boolean => /^[^#\n]*\S +# /m.test(commands);
+  expect(wrong(/^```sh.*\n([\s\S]*?)^```/gm, (commands, page) => isForNewUsers(page) && hasComment(commands))).toEqual([]);
+});

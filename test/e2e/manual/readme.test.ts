@@ -45,7 +45,7 @@ const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln 
 /** A block of the README, with the S3 key that the first `npm start` has printed. */
 function readme(name: string): string {
   return block(README, name)
-    .replace(/^npm start .*\n/, "dist/qdfs up")
+    .replace(/^npm start\n/, "dist/qdfs up")
     .replace(/AWS_ACCESS_KEY_ID=KEY \S+/, () => "$(grep -o -m1 'AWS_ACCESS_KEY_ID=[^ ]* [^ ]*' ~/start.out)");
 }
 
@@ -57,11 +57,11 @@ const npmStart = (name: string): string => `${recorded(name, `${readme("start")}
   ${awaitLine(name, "AWS_ACCESS_KEY_ID")}`;
 
 /**
- * Types blocks in another clone and another shell. This reader stops nothing, and goes on after an error.
+ * Types blocks in another clone and another shell. This reader has exported an address, stops nothing, and ignores errors.
  * The shell ends when all its servers have been refused.
  */
 function carelessReader(name: string, blocks: readonly string[]): string {
-  return `(set +e; disown -a; ${enterClone(name)}
+  return `(set +e; disown -a; export QDFS_SUPERNODE=127.0.0.1:7000; ${enterClone(name)}
     ${blocks.map((one) => recorded(`${name}-${one}`, readme(one))).join("\n")}
     wait)`;
 }
