@@ -4,7 +4,7 @@
  *   starting   The SuperNodes and DataNodes start. A signal ends this state at once.
  *   preparing  The servers run, and work that must precede S3 requests is done, such as the migration from MinIO.
  *   opening    S3, the web console, the mirror and backups start, and the ready line is printed. A signal waits for this.
- *   serving    Everything runs until a signal comes.
+ *   serving    Everything runs until a signal comes, or until all servers have lost their directories.
  *   stopping   Whatever has started is stopped. A signal or an error in any earlier state leads here.
  *
  * A second signal kills the servers and ends the process in any state.
@@ -71,6 +71,7 @@ class UpLifeCycle {
   /** Resolves at the first signal, which also aborts `#interruption`. */
   readonly #stopRequested: Promise<void>;
   readonly #interruption = new AbortController();
+  readonly #dataGone = Promise.withResolvers<"gone">();
   /** It is set as soon as S3 listens, so that S3 is drained even if the rest of the start fails. */
   #front: Front | undefined;
 
@@ -91,6 +92,7 @@ class UpLifeCycle {
       },
       // Save the secrets at once, because they are reported only once, and the rest of the startup may fail.
       onSuperNode: (ready) => secretsFile !== undefined && writeSecrets(secretsFile, ready),
+      onDataGone: () => this.#dataGone.resolve("gone"),
       say: (text, server) => output.notice(text, server),
     });
   }
@@ -168,7 +170,10 @@ class UpLifeCycle {
 
   async #serve({ cluster }: Servers): Promise<State> {
     await this.#options.hooks?.whileServing(cluster);
-    await this.#stopRequested;
+    if ((await Promise.race([this.#stopRequested, this.#dataGone.promise])) === "gone")
+      throw new QdfsError("DATA_DIR_UNUSABLE", `all servers have exited, because they can no longer use ${this.#dataDir}`, {
+        hint: "put the directory back, and run this command again. Without the directory, it creates a new, empty cluster",
+      });
     return { name: "stopping" };
   }
 

@@ -72,6 +72,8 @@ export interface UpClusterOptions {
   readonly superFlags: readonly string[];
   /** Called when the first SuperNode serves for the first time. */
   readonly onSuperNode?: (ready: Ready) => void;
+  /** Called if every server has exited because its directory is unusable, and none is restarted. */
+  readonly onDataGone?: () => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;
 }
@@ -284,8 +286,10 @@ export class UpCluster {
         if (isRemoved) return say(`${child.name} ended (${how})`);
         if (failure?.retry === "never") this.#refusal.resolve(failure);
         if (this.#stopping) return;
-        if (restart) restarts.exited(how);
-        else say(`${child.name} ended (${how}); it stays down (--restart-nodes restarts servers)`);
+        if (restart) return restarts.exited(how);
+        say(`${child.name} ended (${how}); it stays down (--restart-nodes restarts servers)`);
+        if ([...this.#supernodes, ...this.#nodes].every((one) => one.failure?.code === "DATA_DIR_UNUSABLE"))
+          this.#options.onDataGone?.();
       },
     });
     return child;
