@@ -1,6 +1,7 @@
 /** The errors that a new user meets name the next command, and DataNodes can be named by their addresses. */
 import { expect, test } from "bun:test";
 import { howToComplete, howToStart } from "../../src/cli/base/start-advice.ts";
+import { withAdvice } from "../../src/cli/locations/advice.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
 import { addressLegend, parseNodeSelector } from "../../src/core/cluster/membership/node-names.ts";
@@ -63,4 +64,9 @@ test.each([
   ["scrub dn-2", "scrub takes the DataNode as a flag: --node dn-2"],
 ])("`qdfs %s` says where the value belongs", async (line, advice) => {
   expect(await runCli(line.split(" "))).toMatchObject({ exit: 2, stderr: expect.stringContaining(advice) });
+});
+
+test("an unknown address after `token revoke` is not taken for a path in another cluster", () => {
+  const error = new QdfsError("NOT_FOUND", "there is no token called 127.0.0.1:5999");
+  expect(withAdvice(error, "token", ["127.0.0.1:5999"])).toBe(error);
 });

@@ -21,6 +21,7 @@ const TAKE_NO_PATHS: readonly string[] = [
   "retire",
   "scrub",
   "storage",
+  "token",
   "weights",
 ];
 

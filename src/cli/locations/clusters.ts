@@ -24,7 +24,7 @@ const USUAL = "qdfs";
 const NAME = /^[a-z0-9][a-z0-9_.-]*$/i;
 const FILE_BYTES_MAX = 2 ** 20;
 
-function clustersFile(): string {
+export function clustersFile(): string {
   return join(process.env.XDG_CONFIG_HOME || join(homeDirectory(), ".config"), "qdfs", "clusters.json");
 }
 

@@ -14,6 +14,8 @@ const HINTS: Partial<Record<ErrorCode, string>> = {
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
   STORAGE_FULL:
     "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently",
+  DATA_DIR_LOCKED:
+    "qdfs may be running already, in another terminal or as a job that `jobs` lists. Stop it first, or choose another directory",
   BUG: "this is a bug in qdfs: please report it, with the output of the same command under QDFS_DEBUG=1",
 };
 

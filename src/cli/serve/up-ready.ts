@@ -1,10 +1,10 @@
 /** The ready line of `qdfs up`. */
 import { existsSync } from "node:fs";
 import { addressesIn, tokenIn } from "../../core/access/token.ts";
-import { shellCommand } from "../../core/base/shell.ts";
 import { formatMany } from "../../core/base/units.ts";
 import type { Ready } from "../../host/supervisor/child-protocol.ts";
 import type { Output } from "../output/output.ts";
+import { exportLines } from "./export-line.ts";
 import { accessOf, formatAccess } from "./s3-access.ts";
 import { localUrl } from "./service-command.ts";
 import type { Front } from "./up-front.ts";
@@ -35,7 +35,7 @@ export function printReady(
       ({ id, role, grpc, http, pid }) =>
         `  ${(role === "supernode" && supernodes === 1 ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
     ),
-    ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
+    ...(supernode === address ? exportLines(address) : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
     `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the root key)`}`,
     ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),

@@ -186,8 +186,29 @@ test.if(canRun && LONG)("a data directory that is removed is an expected error f
     exits 7 wait $node
     await "sn-1 ended"
     await "dn-1 ended"
-    kill $!; wait $!
+    await "all servers have exited"
+    exits 7 wait $!
     test ! -e gone`);
   expect(servers).toContain("/gone/super was removed");
   expect(servers).not.toContain("BUG");
+});
+
+test.if(canRun && LONG)("a DataNode that is started too early, and a server that is started twice, say what to do", async () => {
+  const { said } = await typed(`
+    start qdfs datanode --port 5001
+    await "run .qdfs supernode. in another terminal"
+    start qdfs supernode
+    await "as a new DataNode"
+    await "export QDFS_SUPERNODE=127.0.0.1:7000"
+    exits 7 qdfs supernode`);
+  expect(said).toContain("qdfs may be running already");
+});
+
+test.if(canRun && LONG)("a terminal is told to export an address only if that is not the default", async () => {
+  const { servers } = await typed(`
+    start script -qfc "qdfs up --nodes 1 --no-s3" /dev/null
+    start script -qfc "qdfs supernode --port 7300" /dev/null
+    await "in your browser"
+    await "the quorum is"`);
+  expect(servers.match(/QDFS_SUPERNODE=\S+/g)).toEqual(["QDFS_SUPERNODE=127.0.0.1:7300"]);
 });

@@ -26,6 +26,7 @@ import { retentionOf, retentionOfNewServer, retentionOptions } from "../../flags
 import { typedDuration } from "../../flags/typed-values.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import type { Output } from "../../output/output.ts";
+import { exportLines } from "../../serve/export-line.ts";
 import { MembershipNotices } from "../../serve/membership-notices.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../../serve/secrets-file.ts";
 import { loadFiles } from "../../serve/served-files.ts";
@@ -262,9 +263,8 @@ export class SuperNodeCommand extends ServerCommand {
       const words = `  its tokens and its recovery key are in ${secretsFile}. Move the recovery key to another machine`;
       return await this.serve(output, "supernode", server, dataDir, `${found}\n${words}`);
     }
-    const words =
-      founded === undefined ? (isSecure ? SECURE_HINT : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : formatFounded(founded);
-    return await this.serve(output, "supernode", server, dataDir, `${found}\n${words}`, founded);
+    const words = founded === undefined ? (isSecure ? [SECURE_HINT] : exportLines(grpc)) : [formatFounded(founded)];
+    return await this.serve(output, "supernode", server, dataDir, [found, ...words].join("\n"), founded);
   }
 
   #outcome(isNew: boolean): string {
