@@ -24,12 +24,22 @@ export interface TrialNode {
  * it would move files into the trial's directory. Nothing is written. Returns undefined if the DataNode is a member already.
  * @throws QdfsError WRONG_CLUSTER, ACCESS_DENIED, DATA_DIR_UNUSABLE
  */
-export async function clusterOfTrial(runtime: Runtime, { dataDir, port, supernode }: TrialNode): Promise<string | undefined> {
+export async function clusterOfTrial(
+  runtime: Runtime,
+  { dataDir, port, supernode }: TrialNode,
+  notice: (text: string) => void,
+): Promise<string | undefined> {
   if (await isMember(dataDir)) return undefined;
   const { retryUntilAnswered } = await import("../../datanode/membership/supernodes.ts");
   const refusal = "This DataNode has not joined it, because without --data and --supernode it is only a trial";
   const forTrial = "for a trial, stop that cluster first, and run `qdfs supernode`";
-  const reply = await retryUntilAnswered(runtime, () => askMap(runtime, supernode)).catch((error: unknown) => {
+  let isTold = false;
+  const tell = async (): Promise<void> => {
+    if (!isTold)
+      notice(`waiting for a SuperNode at ${supernode}. If none is starting, run \`qdfs supernode\` in another terminal`);
+    isTold = true;
+  };
+  const reply = await retryUntilAnswered(runtime, () => askMap(runtime, supernode), tell).catch((error: unknown) => {
     if (codeOf(error) !== "ACCESS_DENIED") throw error;
     const hint = `${forTrial}. To join on purpose, run the command that \`qdfs token create --node\` prints`;
     throw new QdfsError("ACCESS_DENIED", `${supernode} belongs to a secure cluster. ${refusal}`, { hint });

@@ -146,7 +146,7 @@ export class DataNodeCommand extends ServerCommand {
     await this.requirePorts(listening, dataDir).catch(fail);
     const isTrial = isGuess && this.data === undefined && !this.existing;
     const trial = { dataDir, port: listening.port, supernode: DEFAULT_SUPERNODE };
-    const onlyCluster = isTrial ? await clusterOfTrial(runtime, trial) : undefined;
+    const onlyCluster = isTrial ? await clusterOfTrial(runtime, trial, (text) => output.notice(text)) : undefined;
     const own = { zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = await this.pageFor(listening, runtime);
     const server = await serveDataNode({
