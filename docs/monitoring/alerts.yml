@@ -243,6 +243,12 @@ groups:
         annotations:
           summary: "The backup in {{ $labels.target }} has a pinned generation, because the store may have lost data"
           description: "Run: qdfs doctor"
+      - alert: QdfsBackupAtRisk
+        expr: max by (target) (qdfs_store_backup_warnings) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest backup has found damage or another problem in {{ $labels.target }}"
+          description: "Run: qdfs doctor"
       - alert: QdfsNoBackup
         expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400 unless on () qdfs_store_backup_success_timestamp_seconds > 0
         for: 1d

@@ -348,6 +348,8 @@ tests:
       - { series: 'qdfs_store_backup_failed{target="/good"}', values: "0x120" }
       - { series: 'qdfs_store_backup_pinned{target="/bad"}', values: "1x120" }
       - { series: 'qdfs_store_backup_pinned{target="/good"}', values: "0x120" }
+      - { series: 'qdfs_store_backup_warnings{target="/bad"}', values: "1x120" }
+      - { series: 'qdfs_store_backup_warnings{target="/good"}', values: "0x120" }
     alert_rule_test:
       - alertname: QdfsNoBackup
         eval_time: 25h
@@ -365,6 +367,13 @@ tests:
           - exp_labels: { severity: warning, target: /bad }
             exp_annotations:
               summary: "The latest backup to /bad has failed or is incomplete"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsBackupAtRisk
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, target: /bad }
+            exp_annotations:
+              summary: "The latest backup has found damage or another problem in /bad"
               description: "Run: qdfs doctor"
       - alertname: QdfsBackupPinned
         eval_time: 70m

@@ -27,7 +27,7 @@ test("the alerts and the dashboard only use metrics that exist", async () => {
   const ofGateway =
     certificateMetrics({ validFromMs: 0, validUntilMs: 1 }) +
     webhookMetrics([{ webhook, oldestMs: undefined }], 0) +
-    backupMetrics([{ target: "/mnt/usb" }], 0) +
+    backupMetrics([{ target: "/mnt/usb", findings: [] }], 0) +
     mirrorMetrics([{ bucket: "photos", unreadable: [] }], 0);
   const metrics = superNode + new MemoryCluster().member(1).node.metrics() + ofGateway + ofProcess();
   const known = new Set([...metrics.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name));

@@ -99,8 +99,12 @@ export async function expireGenerations(output: Output, backup: Backup, keepMs: 
   return Exit.DONE;
 }
 
-export function formatExpired({ expiredGenerations, freedBytes }: Expired): string {
-  return `${formatMany(expiredGenerations, "generation")} expired, ${formatSize(freedBytes)} freed`;
+export function formatExpired({ expiredGenerations, freedBytes, retainedBytes = 0 }: Expired): string {
+  const space =
+    retainedBytes > 0
+      ? `but the bucket keeps ${formatSize(retainedBytes)} as old versions until a lifecycle rule deletes them`
+      : `${formatSize(freedBytes)} freed`;
+  return `${formatMany(expiredGenerations, "generation")} expired, ${space}`;
 }
 
 function noGeneration({ target }: Backup): string {

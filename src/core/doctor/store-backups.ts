@@ -2,12 +2,12 @@
 import { shellCommand } from "../base/shell.ts";
 import { oneLine } from "../base/text.ts";
 import { formatDuration } from "../base/units.ts";
-import type { BackupStatus } from "../cluster/health/backup-status.ts";
+import { type BackupStatus, needsAttention } from "../cluster/health/backup-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
 export function backupFindings({ backups = [] }: Pick<Observations, "backups">): readonly DoctorFinding[] {
-  return backups.flatMap((backup) => [runFinding(backup) ?? [], pinFinding(backup) ?? []].flat());
+  return backups.flatMap((backup) => [runFinding(backup) ?? [], targetFindings(backup), pinFinding(backup) ?? []].flat());
 }
 
 /** One line for each target. There is none if the state of the backups is unknown. */
@@ -41,6 +41,16 @@ function runFinding(backup: BackupStatus): DoctorFinding | undefined {
   const state = successAtMs === null ? `no run has finished in the ${age} since it was scheduled` : formatSuccess(backup);
   const what = `the backup to ${target} is overdue: ${state}. Check that a server with --backup-to runs, and read its log`;
   return finding("backup-overdue", "warning", what, { fix });
+}
+
+function targetFindings({ target, findings }: BackupStatus): readonly DoctorFinding[] {
+  const verify = shellCommand`qdfs backup --verify ${target} --backup-key FILE   # names the files that cannot be restored`;
+  const rerun = shellCommand`qdfs backup --to ${target} --backup-key FILE   # checks the target again`;
+  return findings.map((found) =>
+    finding(found.kind, needsAttention(found) ? "warning" : "note", oneLine(`the backup in ${target}: ${found.what}`), {
+      fix: needsAttention(found) ? [found.kind === "backup-damaged" ? verify : rerun] : [],
+    }),
+  );
 }
 
 function pinFinding({ target, pinned }: BackupStatus): DoctorFinding | undefined {

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import { redacted } from "../../core/base/redact.ts";
 import { BACKUP_RUNS } from "../../core/base/register-name.ts";
+import type { BackupFinding } from "../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
@@ -32,6 +33,9 @@ const TargetRecord = v.looseObject({
   /** When the latest successful run began. The backup holds everything that was written before that time. */
   successAtMs: v.optional(v.number()),
   problem: v.optional(v.string()),
+  findings: v.optional(v.array(v.object({ kind: v.string(), what: v.string() }))),
+  /** The latest generation. The ID tells disks apart that take turns at one mount point. */
+  newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number() })),
   pinned: v.optional(v.string()),
   schedule: v.optional(Schedule),
   /** The latest run that a schedule has begun. The numbers start again at each scheduled time. */
@@ -45,6 +49,9 @@ export interface BackupRun {
   readonly startedAtMs: number;
   /** Why the run failed or is incomplete. Undefined means that it succeeded. */
   readonly problem?: string | undefined;
+  /** The generation that the run has added, and what it has noticed. Without a generation, the earlier findings stay. */
+  readonly newest?: TargetRecord["newest"];
+  readonly findings?: readonly BackupFinding[];
   /** Why a generation is pinned until `--accept`. Null means that none is, and undefined that the run did not find out. */
   readonly pinned?: string | null | undefined;
 }
@@ -64,12 +71,25 @@ export function recordedName(target: string): string {
 /** Records how a run has ended. @throws QdfsError as a put */
 export async function recordBackupRun(client: Client, { clock }: Pick<Runtime, "clock">, run: BackupRun): Promise<void> {
   const { target, startedAtMs, problem, pinned } = run;
-  await changeTarget(client, target, () => ({
+  await changeTarget(client, target, (before) => ({
     ranAtMs: clock.wallMs(),
+    ...(run.newest && { newest: run.newest, findings: findingsOf(run, before) }),
     problem: problem && redacted(problem).slice(0, TEXT_LENGTH_MAX),
     ...(problem === undefined && { successAtMs: startedAtMs }),
     ...(pinned !== undefined && { pinned: pinned?.slice(0, TEXT_LENGTH_MAX) }),
   }));
+}
+
+/** A target that has lost its newest generations looks intact. Only the store notices that a number is used again. */
+function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: TargetRecord): BackupFinding[] {
+  const all = findings.map(({ kind, what }) => ({ kind, what: redacted(what).slice(0, TEXT_LENGTH_MAX) }));
+  const last = (before.ranAtMs ?? 0) <= startedAtMs ? before.newest : undefined;
+  if (newest !== undefined && last?.backupId === newest.backupId && last.number >= newest.number)
+    all.push({
+      kind: "backup-damaged",
+      what: `the generations from number ${newest.number} on had vanished before the latest run`,
+    });
+  return all;
 }
 
 /** The record of a target, which is empty if the target is new. @throws QdfsError as a read */

@@ -24,7 +24,7 @@ export async function readBackups(client: Client, nowMs: number): Promise<readon
 /** The targets that are in use, and the one with the newest backup, however old that is. */
 export function backupStatuses(records: readonly TargetRecord[], nowMs: number): readonly BackupStatus[] {
   const lastStartMs = Math.max(...records.map(({ schedule }) => schedule?.startedAtMs ?? 0).filter((atMs) => atMs <= nowMs));
-  const all = records.map(({ target, ranAtMs = 0, successAtMs, schedule, problem, pinned }, index) => {
+  const all = records.map(({ target, ranAtMs = 0, successAtMs, schedule, findings = [], problem, pinned }, index) => {
     // A server that was restarted with another target no longer confirms its former schedule.
     const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && nowMs - schedule.seenAtMs < UNUSED_MS;
     const ageMs = nowMs - (successAtMs ?? schedule?.sinceMs ?? ranAtMs);
@@ -35,6 +35,7 @@ export function backupStatuses(records: readonly TargetRecord[], nowMs: number):
       ageMsMax: isScheduled ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,
       schedule: isScheduled ? schedule.at : null,
       problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
+      findings,
       pinned: pinned ?? null,
     };
     // A target that has never worked was probably mistyped, if another one was used after it.

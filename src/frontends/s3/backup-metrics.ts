@@ -2,7 +2,7 @@
 import type { Client } from "../../client/client.ts";
 import { metric } from "../../core/base/metrics/exposition.ts";
 import { oneLine } from "../../core/base/text.ts";
-import type { BackupStatus } from "../../core/cluster/health/backup-status.ts";
+import { type BackupStatus, needsAttention } from "../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { BackgroundRead } from "../buckets/background-read.ts";
 import { readBackups } from "../buckets/backup-status.ts";
@@ -60,6 +60,11 @@ export function backupMetrics(backups: readonly BackupStatus[], sinceMs: number)
       "qdfs_store_backup_pinned",
       "1 if a generation is pinned until `qdfs backup --accept`, because the store may have lost data.",
       each(({ pinned }) => Number(pinned !== null)),
+    ),
+    metric(
+      "qdfs_store_backup_warnings",
+      "The number of problems that the latest backup has found in its target, such as damaged generations or archived objects.",
+      each(({ findings }) => findings.filter(needsAttention).length),
     ),
   ].join("");
 }

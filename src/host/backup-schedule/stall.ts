@@ -13,6 +13,7 @@ export function reportingProgress(target: Target, ignored: string, onProgress: (
   };
   const methods: Omit<Target, "address"> = {
     create: () => target.create(),
+    rules: async () => await target.rules?.(),
     put: async (name, bytes) => done(name, await target.put(name, bytes)),
     get: async (name, range) => done(name, await target.get(name, range)),
     delete: async (name) => done(name, await target.delete(name)),

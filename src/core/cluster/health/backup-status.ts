@@ -1,3 +1,15 @@
+/** Something that a run has noticed about its backup, and that did not make it fail. */
+export interface BackupFinding {
+  /** The kind of the doctor's finding, such as `backup-damaged`. */
+  readonly kind: string;
+  readonly what: string;
+}
+
+/** Versioning is only worth knowing: together with a lifecycle rule, it protects a backup. */
+export function needsAttention({ kind }: BackupFinding): boolean {
+  return kind !== "backup-versioned";
+}
+
 /** The state of the backups to one target, as `doctor`, the web console and the metrics report it. */
 export interface BackupStatus {
   readonly target: string;
@@ -11,6 +23,8 @@ export interface BackupStatus {
   readonly schedule: string | null;
   /** Why the latest run has failed. */
   readonly problem: string | null;
+  /** What the latest run that added a generation has noticed. */
+  readonly findings: readonly BackupFinding[];
   /** Why a generation is kept until an operator accepts a loss of objects. */
   readonly pinned: string | null;
 }

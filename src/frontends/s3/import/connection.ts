@@ -45,6 +45,8 @@ interface WholeRequest {
   readonly body?: Uint8Array | undefined;
   /** Leaves the body out of the signature, which saves hashing it. */
   readonly unsignedPayload?: boolean;
+  /** A longer response is a failure. The default is 128 MiB. */
+  readonly responseBytesMax?: number;
   /** With this, the body of a response with the status 200 is discarded. It is called with the size of each piece. */
   readonly onDiscarded?: (sizeBytes: number) => void;
 }
@@ -71,8 +73,15 @@ const SLICE_BYTES = 1024 * 1024;
 const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
 
 const CODES: Readonly<Record<number, ErrorCode>> = { 401: "NOT_ALLOWED", 403: "NOT_ALLOWED", 404: "NOT_FOUND" };
-const TRANSIENT_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
-const TRANSIENT_S3_CODES: readonly unknown[] = ["RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable"];
+/** With 520 to 524, a proxy reports that the service behind it has failed. */
+const TRANSIENT_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504, 520, 521, 522, 523, 524];
+const TRANSIENT_S3_CODES: readonly unknown[] = [
+  "RequestTimeout",
+  "SlowDown",
+  "InternalError",
+  "ServiceUnavailable",
+  "OperationAborted",
+];
 /** The codes of errors that occur before a request is sent, including those of an untrusted certificate. */
 const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
 const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
@@ -183,7 +192,10 @@ export class Connection {
       body:
         whole.onDiscarded !== undefined && answer.statusCode === 200
           ? await discard(answer, whole.onDiscarded)
-          : await gathered(whole.method === "HEAD" ? answer : this.piecesOf(answer), RESPONSE_BYTES_MAX),
+          : await gathered(
+              whole.method === "HEAD" ? answer : this.piecesOf(answer),
+              whole.responseBytesMax ?? RESPONSE_BYTES_MAX,
+            ),
     });
     const request = this.#open(whole);
     const cancel = runtime.timers.after(timeoutMs, () => reject(new Error(`timeout after ${timeoutMs / 1000} s`)));
@@ -325,8 +337,22 @@ export function refusalOf(
     const retryAfterMs = Math.min(Number(headers["retry-after"]) * 1_000 || 0, RETRY_AFTER_MS_MAX);
     return new TransientError("NODE_UNREACHABLE", message, { status, s3Code, retryAfterMs });
   }
-  const region = error?.textOf("Region") ?? headers["x-amz-bucket-region"];
-  const isElsewhere = [301, 307, 400].includes(status) && typeof region === "string" && /^[\w-]+$/.test(region);
-  const hint = isElsewhere ? { hint: `the bucket is in the region ${region}: set AWS_REGION=${region}` } : {};
-  return new QdfsError(CODES[status] ?? "NODE_UNREACHABLE", message, { status, s3Code, ...hint });
+  const hint = (status >= 300 && status <= 400 && redirectHint(headers, error)) || undefined;
+  return new QdfsError(CODES[status] ?? "NODE_UNREACHABLE", message, { status, s3Code, ...(hint && { hint }) });
+}
+
+/** Says where a bucket is, or returns "" if the answer does not tell. */
+function redirectHint(headers: IncomingMessage["headers"], error: XmlNode | undefined): string {
+  const region = String(error?.textOf("Region") ?? headers["x-amz-bucket-region"] ?? "");
+  const location = URL.parse(headers.location ?? "");
+  const named = error?.textOf("Endpoint") ?? location?.host ?? "";
+  // Amazon puts the bucket into the host's name, but these requests have it in their path.
+  const bucket = `${error?.textOf("Bucket") ?? ""}.`;
+  const host = named.startsWith(bucket) ? named.slice(bucket.length) : named;
+  const scheme = location?.protocol === "http:" ? "http" : "https";
+  const hints: string[] = [];
+  if (/^[\w-]+$/.test(region)) hints.push(`the bucket is in the region ${region}: set AWS_REGION=${region}`);
+  if (/^[\w.:[\]-]{1,260}$/.test(host))
+    hints.push(`the service redirects to ${scheme}://${host}: if you trust that address, use it in the URL or in --endpoint-url`);
+  return hints.join("; ");
 }

@@ -17,6 +17,7 @@ export interface RemoteObject {
   /** Undefined: the current version. */
   readonly versionId?: string;
   readonly modifiedAt?: string;
+  readonly storageClass?: string | undefined;
   readonly isDeleteMarker?: boolean;
   /** Undefined: the service does not say. */
   readonly isLatest?: boolean | undefined;
@@ -116,7 +117,13 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
   if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
   const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
   if (!/^\d{1,15}$/.test(size)) throw brokenListing(`${JSON.stringify(key)} has no size`);
-  return { key, sizeBytes: Number(size), etag: parseEtag(node.textOf("ETag")), modifiedAt: node.textOf("LastModified") ?? "" };
+  return {
+    key,
+    sizeBytes: Number(size),
+    etag: parseEtag(node.textOf("ETag")),
+    modifiedAt: node.textOf("LastModified") ?? "",
+    storageClass: node.textOf("StorageClass"),
+  };
 }
 
 /** Decodes a key only if the page says that it is URL-encoded. Some services ignore the request to encode keys. */

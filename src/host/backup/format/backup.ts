@@ -38,12 +38,15 @@ const GARBAGE_FACTOR = 4;
 export class Backup {
   readonly target: Target;
   readonly id: string;
+  /** The file with which the backup was opened. */
+  readonly header: Buffer;
   readonly #key: SealingKey | undefined;
   readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
 
-  private constructor(target: Target, id: string, key: SealingKey | undefined) {
+  private constructor(target: Target, id: string, header: Buffer, key: SealingKey | undefined) {
     this.target = target;
     this.id = id;
+    this.header = header;
     this.#key = key;
   }
 
@@ -74,8 +77,8 @@ export class Backup {
 
   static async #openWith(headerFile: string, target: Target, keyFile: string | undefined): Promise<Backup> {
     const { address } = target;
-    const { id, key } = await readHeader(target, headerFile);
-    if (key === null && keyFile === undefined) return new Backup(target, id, undefined);
+    const { id, key, bytes } = await readHeader(target, headerFile);
+    if (key === null && keyFile === undefined) return new Backup(target, id, bytes, undefined);
     // Anybody who can write to the target can forge a plain backup, so a reader who expects an encrypted one must be told.
     if (key === null)
       throw new QdfsError("WRONG_KEY", `the backup in ${address} is not encrypted, but a key was given`, {
@@ -85,7 +88,7 @@ export class Backup {
       throw new QdfsError("WRONG_KEY", `the backup in ${address} is encrypted`, { hint: "name its key with --backup-key FILE" });
     const opened = openDataKey(key, { current: keyFile });
     if (opened === undefined) throw new QdfsError("WRONG_KEY", `${keyFile} is not the key of the backup in ${address}`);
-    return new Backup(target, id, opened.key);
+    return new Backup(target, id, bytes, opened.key);
   }
 
   get isEncrypted(): boolean {
@@ -194,7 +197,7 @@ export class Backup {
   }
 }
 
-async function readHeader(target: Target, file: string): Promise<Header> {
+async function readHeader(target: Target, file: string): Promise<Header & { readonly bytes: Buffer }> {
   const bytes = await target.get(file);
   if (bytes === undefined)
     throw new QdfsError("NOT_FOUND", `there is no backup in ${target.address}: it has no ${HEADER_FILE}`, {
@@ -206,7 +209,7 @@ async function readHeader(target: Target, file: string): Promise<Header> {
       "CLIENT_TOO_OLD",
       `the backup in ${target.address} has format ${header.format}, which needs a newer qdfs`,
     );
-  if (v.is(Header, header) && header.format === FORMAT) return header;
+  if (v.is(Header, header) && header.format === FORMAT) return { ...header, bytes };
   throw new QdfsError("CORRUPT", `${target.address}/${HEADER_FILE} is damaged`);
 }
 

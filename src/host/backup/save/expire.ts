@@ -13,6 +13,8 @@ const DELETES_IN_FLIGHT = 8;
 export interface Expired {
   readonly expiredGenerations: number;
   readonly freedBytes: number;
+  /** What was deleted, but not freed, because the bucket keeps it as old versions. */
+  readonly retainedBytes?: number;
 }
 
 /** Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left. */
@@ -48,15 +50,16 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
     const id = name.slice(folder.length);
     if (folder === GENERATIONS) return name !== file && GENERATION_NAME.test(id);
     if (folder === LISTS) return LIST_NAME.test(name) && !kept.has(id.slice(0, id.indexOf("/")));
+    if (folder === DAMAGED && GENERATION_NAME.test(id)) return !kept.has(id);
     return PACK_ID.test(id) && !usedPacks.has(id);
   };
   const unused: string[] = [];
-  let freedBytes = 0;
+  let deletedBytes = 0;
   for (const folder of [GENERATIONS, LISTS, PACKS, DAMAGED]) {
     for await (const { name, sizeBytes } of target.list(folder)) {
       if (!isUnused(folder, name)) continue;
       unused.push(name);
-      freedBytes += sizeBytes;
+      deletedBytes += sizeBytes;
     }
   }
   await lock.confirm();
@@ -70,5 +73,6 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
   for (const folder of [GENERATIONS, LISTS]) await deleteIn(folder);
   await lock.confirm();
   for (const folder of [PACKS, DAMAGED]) await deleteIn(folder);
-  return { expiredGenerations: names.length - kept.size, freedBytes };
+  const retainedBytes = deletedBytes > 0 && (await target.rules?.())?.keepsVersions ? deletedBytes : 0;
+  return { expiredGenerations: names.length - kept.size, retainedBytes, freedBytes: deletedBytes - retainedBytes };
 }

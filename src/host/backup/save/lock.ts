@@ -7,7 +7,7 @@ import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import * as v from "valibot";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { ignoreFailure, QdfsError, withDetails } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
 import { concernsAllFiles, systemCodeOf } from "../../local/local-failure.ts";
@@ -106,12 +106,22 @@ export class BackupLock {
     });
   }
 
-  async #write(): Promise<{ readonly nowMs: number; readonly others: readonly TargetFile[] }> {
-    await this.#target.put(this.name, Buffer.from(JSON.stringify(this.#holder))).catch((error: unknown) => {
+  /** Making room needs the lock, too, and a full target often still takes an empty file. */
+  async #put(bytes: Uint8Array): Promise<void> {
+    try {
+      await this.#target.put(this.name, bytes);
+    } catch (error) {
       if (!(error instanceof QdfsError && concernsAllFiles(error))) throw error;
-      // Making room needs the lock, too, and a full disk usually still takes an empty file.
-      return this.#target.put(this.name, new Uint8Array());
-    });
+      if (bytes.length > 0) return await this.#put(new Uint8Array());
+      const remedy = error.code === "STORAGE_FULL" ? "Raise its quota" : "Make it writable or raise its quota";
+      throw withDetails(error, {
+        hint: `the target refuses even an empty lock, without which nothing is deleted. ${remedy}; then \`qdfs backup --expire TARGET --keep DURATION\` makes room`,
+      });
+    }
+  }
+
+  async #write(): Promise<{ readonly nowMs: number; readonly others: readonly TargetFile[] }> {
+    await this.#put(Buffer.from(JSON.stringify(this.#holder)));
     const locks = await Array.fromAsync(this.#target.list(LOCKS));
     const nowMs = locks.find(({ name }) => name === this.name)?.modifiedAtMs;
     if (nowMs === undefined || Number.isNaN(nowMs))

@@ -3,12 +3,12 @@
  * packs are marked, so that the next run saves their content again.
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
 import { DAMAGED, GENERATIONS, type Line, PACK_ID, PACKS, type Piece } from "../format/records.ts";
-import { sizesIn } from "./stored-packs.ts";
+import { probeArchive } from "./archived.ts";
 
 const READS_IN_FLIGHT = 3;
 
@@ -43,7 +43,9 @@ export interface Verified {
 export async function verifyBackup(backup: Backup, options: VerifyOptions): Promise<Verified> {
   // The packs are listed second, so that they include those of a generation that has just been committed.
   const names = await backup.generationNames();
-  const pieces = new PieceChecker(backup, await sizesIn(backup.target, PACKS), options);
+  const packs = await Array.fromAsync(backup.target.list(PACKS));
+  const sizes = new Map(packs.map(({ name, sizeBytes }) => [name.slice(PACKS.length), sizeBytes]));
+  const pieces = new PieceChecker(backup, sizes, options);
   const [damaged, expired, incomplete] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const name of names.toReversed()) {
     const report = async (damage: Omit<Damage, "generation">): Promise<undefined> => {
@@ -56,11 +58,15 @@ export async function verifyBackup(backup: Backup, options: VerifyOptions): Prom
     const generation = await backup.readGeneration(name).catch(unreadable(GENERATIONS + name));
     if (generation?.problemCount) incomplete.add(name);
     for (const list of generation?.lists ?? []) {
-      const lines = (await backup.readList(list).catch(unreadable(list.name))) ?? [];
-      for (const damage of await pieces.check(lines)) await report(damage);
+      const lines = await backup.readList(list).catch(unreadable(list.name));
+      if (lines === undefined && damaged.has(name))
+        await backup.target.put(DAMAGED + name, new Uint8Array()).catch(ignoreFailure);
+      for (const damage of await pieces.check(lines ?? [])) await report(damage);
     }
   }
   const isRecorded = await pieces.markDamagedPacks();
+  const refusal = options.share < 1 && damaged.size === 0 && (await probeArchive(backup.target, packs));
+  if (refusal) throw refusal;
   const generations = names.length - expired.size;
   return { generations, damaged: [...damaged], incomplete: [...incomplete], readBytes: pieces.readBytes, isRecorded };
 }

@@ -1,6 +1,6 @@
 /** A backup below a prefix in a bucket of any S3 service. */
 import { createHash } from "node:crypto";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import type { BucketUrl } from "../../../frontends/s3/import/bucket-url.ts";
 import {
@@ -9,17 +9,20 @@ import {
   refusalIn,
   refusalOf,
   TransientError,
+  wrongAnswer,
 } from "../../../frontends/s3/import/connection.ts";
 import { RemoteBucket } from "../../../frontends/s3/import/remote-bucket.ts";
 import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
-import { gathered } from "../../../frontends/s3-protocol/piece-reader.ts";
 import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
-import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile } from "./target.ts";
+import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";
+import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile, type TargetRules } from "./target.ts";
 
 /** A request may take two minutes, and as long as its body needs on a very slow line. */
 const TIMEOUT_BASE_MS = 2 * 60_000;
 const BYTES_PER_MS_MIN = 16;
-const RANGE_NOT_SATISFIABLE = 416;
+/** The answer to a change is at most an error document. */
+const RESPONSE_BYTES_MAX = 2 ** 20;
+const ARCHIVE_CLASS = /^GLACIER$|ARCHIVE|^INTELLIGENT_TIERING$/i;
 
 export class BucketTarget implements Target {
   readonly address: string;
@@ -29,6 +32,8 @@ export class BucketTarget implements Target {
   readonly #region: string;
   readonly #connection: Connection;
   readonly #remote: RemoteBucket;
+  /** What the answers to changes have shown. They need no permission to read the bucket's settings. */
+  readonly #seen = { keepsVersions: false, deletesByAge: false };
 
   constructor(options: BucketUrl & ConnectionOptions) {
     this.bucket = options.bucket;
@@ -56,25 +61,27 @@ export class BucketTarget implements Target {
 
   async get(name: string, range?: ByteRange): Promise<Buffer | undefined> {
     const what = `${this.address}/${name}`;
-    const header = range && `bytes=${range.offset}-${range.offset + range.length - 1}`;
     try {
-      return await this.#connection.retrying(async () => {
-        const answer = await this.#connection.get(this.#pathOf(name), what, header);
-        const bytes = await gathered(this.#connection.piecesOf(answer), FILE_BYTES_MAX);
-        return range && answer.statusCode === 200 ? bytes.subarray(range.offset, range.offset + range.length) : bytes;
-      });
+      return await this.#retrying(what, () => this.#getOnce(name, what, range));
     } catch (error) {
-      if (error instanceof S3Error) throw new QdfsError("CORRUPT", `${what} is too large for a file of a backup`);
-      if (refusalIn(error).status === RANGE_NOT_SATISFIABLE) return Buffer.alloc(0);
-      if (codeOf(error) === "NOT_FOUND") return undefined;
+      const { s3Code } = refusalIn(error);
+      if (s3Code === "InvalidRange") return Buffer.alloc(0);
+      if (s3Code === "NoSuchKey") return undefined;
       throw error;
     }
   }
 
   async *list(folder: string): AsyncGenerator<TargetFile> {
-    for await (const objects of this.#remote.list(this.prefix + folder, false)) {
-      for (const { key, sizeBytes, modifiedAt = "" } of objects)
-        if (!key.endsWith("/")) yield { name: key.slice(this.prefix.length), sizeBytes, modifiedAtMs: Date.parse(modifiedAt) };
+    try {
+      for await (const objects of this.#remote.list(this.prefix + folder, false)) {
+        for (const { key, sizeBytes, modifiedAt = "", storageClass = "" } of objects) {
+          if (key.endsWith("/")) continue;
+          const mayBeArchived = ARCHIVE_CLASS.test(storageClass);
+          yield { name: key.slice(this.prefix.length), sizeBytes, modifiedAtMs: Date.parse(modifiedAt), mayBeArchived };
+        }
+      }
+    } catch (error) {
+      throw explained(error, this.bucket);
     }
   }
 
@@ -86,6 +93,39 @@ export class BucketTarget implements Target {
     }
   }
 
+  /** The setting takes precedence, because a suspended bucket gives out no version IDs, but keeps the versions that it has. */
+  async rules(): Promise<TargetRules> {
+    const versioning = await this.#remote.setting("versioning").catch(ignoreFailure);
+    const status = versioning?.textOf("Status") ?? "";
+    return { ...this.#seen, ...(versioning && { keepsVersions: ["Enabled", "Suspended"].includes(status) }) };
+  }
+
+  async #getOnce(name: string, what: string, range: ByteRange | undefined): Promise<Buffer> {
+    const header = range && `bytes=${range.offset}-${range.offset + range.length - 1}`;
+    const answer = await this.#connection.get(this.#pathOf(name), what, header);
+    answer.on("error", () => {}); // reading the body throws it
+    try {
+      requireFromService(answer.headers, what);
+      const sent = partIn(answer, what, range) ?? { offset: 0, length: await this.#listedSize(name) };
+      if (sent.length <= FILE_BYTES_MAX) return await readPart(this.#connection.piecesOf(answer), what, sent, range);
+      if ((await this.#listedSize(name)) <= FILE_BYTES_MAX) throw wrongAnswer(`${what}: the answer is larger than the file`);
+      throw new QdfsError("CORRUPT", `${what} is too large for a file of a backup`);
+    } catch (error) {
+      answer.destroy();
+      throw error;
+    }
+  }
+
+  /** A proxy may drop Content-Length. Without a size, neither a cut answer nor an endless one would be noticed. */
+  async #listedSize(name: string): Promise<number> {
+    for await (const file of this.list(name)) if (file.name === name) return file.sizeBytes;
+    throw wrongAnswer(`${this.address}/${name} can be read, but is not listed`);
+  }
+
+  #retrying<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
+    return this.#connection.retrying(() => work().catch((error: unknown) => Promise.reject(explained(error, what))));
+  }
+
   /** All changes are idempotent, so a request with an unknown outcome is sent again. */
   async #change(method: "PUT" | "DELETE", path: string, what: string, body?: Uint8Array): Promise<void> {
     // Buckets with object lock refuse a body without this header.
@@ -94,11 +134,17 @@ export class BucketTarget implements Target {
       "Content-Type": "application/octet-stream",
     };
     const timeoutMs = TIMEOUT_BASE_MS + Math.ceil((body?.length ?? 0) / BYTES_PER_MS_MIN);
-    await this.#connection.retrying(async () => {
-      const answer = await this.#connection.exchange({ method, path, headers, body }, timeoutMs).catch((error: unknown) => {
+    const request = { method, path, headers, body, responseBytesMax: RESPONSE_BYTES_MAX };
+    await this.#retrying(what, async () => {
+      const answer = await this.#connection.exchange(request, timeoutMs).catch((error: unknown) => {
         throw codeOf(error) === undefined ? error : new TransientError("NODE_UNREACHABLE", messageOf(error));
       });
-      if (answer.status >= 300) throw refusalOf(answer.status, answer.headers, documentIn(answer.body), what);
+      const document = documentIn(answer.body);
+      if (answer.status >= 300 || document?.name === "Error") throw refusalOf(answer.status, answer.headers, document, what);
+      if (answer.body.length > 0) requireFromService(answer.headers, what);
+      const { "x-amz-version-id": versionId, "x-amz-delete-marker": marker, "x-amz-expiration": expiration } = answer.headers;
+      this.#seen.keepsVersions ||= (versionId || "null") !== "null" || marker === "true";
+      this.#seen.deletesByAge ||= method === "PUT" && /expiry-date/.test(expiration ?? "");
     });
   }
 

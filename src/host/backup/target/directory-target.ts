@@ -1,6 +1,6 @@
 /** A backup in a local directory, which may be on a removable disk or a network file system. */
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts";
 import { NewFile } from "../../../adapters/storage/files/new-file.ts";
@@ -11,6 +11,8 @@ import { type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFi
 
 /** The root of a newly formatted disk has this directory, which only root can read. */
 const LOST_AND_FOUND = "lost+found";
+/** Linux's numbers for ext4, XFS and Btrfs. */
+const DISK_FILE_SYSTEMS: readonly number[] = [0xef53, 0x58465342, 0x9123683e];
 
 export class DirectoryTarget implements Target {
   readonly address: string;
@@ -135,7 +137,27 @@ function temporaryFor(path: string): string {
   return `${path}.${randomBytes(4).toString("hex")}.part`;
 }
 
+/** Direct writes save CPU time, but need a second descriptor, which file systems such as `rclone mount` refuse. */
 async function writeNewFile(path: string, bytes: Uint8Array): Promise<void> {
+  const isOnDisk = await statfs(dirname(path)).then(
+    ({ type }) => DISK_FILE_SYSTEMS.includes(type >>> 0),
+    () => false,
+  );
+  await (isOnDisk ? writeDirectly : writeSequentially)(path, bytes);
+}
+
+async function writeSequentially(path: string, bytes: Uint8Array): Promise<void> {
+  const file = await open(path, "wx");
+  try {
+    for (let written = 0; written < bytes.length; )
+      written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function writeDirectly(path: string, bytes: Uint8Array): Promise<void> {
   const file = await NewFile.create(path);
   try {
     await file.append(bytes);

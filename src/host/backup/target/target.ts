@@ -1,10 +1,24 @@
 /** The place that holds a backup: a local directory, or a prefix in an S3 bucket. Names are relative to it, and use "/". */
+import { QdfsError } from "../../../core/base/errors.ts";
 
 export interface TargetFile {
   readonly name: string;
   readonly sizeBytes: number;
   /** By the target's clock. */
   readonly modifiedAtMs: number;
+  /** The file has a storage class in which files can be offline. Only a read shows whether it is. */
+  readonly mayBeArchived?: boolean;
+}
+
+/** The file exists, but the service has to restore it from an archive before it can be read. */
+export class ArchivedFile extends QdfsError {}
+
+/** What a service does with the files of a backup on its own. */
+export interface TargetRules {
+  /** Deleted files stay as old versions, and still take space. */
+  readonly keepsVersions: boolean;
+  /** A lifecycle rule will delete files that this process has written. */
+  readonly deletesByAge: boolean;
 }
 
 export interface ByteRange {
@@ -32,6 +46,8 @@ export interface Target {
   list(folder: string): AsyncIterable<TargetFile>;
   /** Deletes a file durably, if it exists. */
   delete(name: string): Promise<void>;
+  /** Call this after a put, whose answer shows some of the rules. A directory has none. */
+  rules?(): Promise<TargetRules | undefined>;
 }
 
 /** The file that makes a target a backup. */
