@@ -1,26 +1,61 @@
-/** Reads the content of saved versions. Small pieces come from a few cached blocks, so that each does not cost a request. */
+/** Reads the content of saved versions. Small pieces that are needed at about the same time share their requests. */
 import type { Content } from "../../../client/types.ts";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
-import { KIB } from "../../../core/limits.ts";
+import { KIB, MIB } from "../../../core/limits.ts";
 import type { Backup } from "../format/backup.ts";
-import type { Piece, SavedVersion } from "../format/records.ts";
+import type { Line, Piece, SavedVersion } from "../format/records.ts";
+import type { ByteRange } from "../target/target.ts";
+import { planReads } from "./plan-reads.ts";
 import { isDamage } from "./selection.ts";
 
 const SMALL_BYTES_MAX = 32 * KIB;
-const BLOCK_BYTES = 256 * KIB;
-/** After many incremental runs, neighbouring files are spread over about as many packs. */
-const BLOCKS_MAX = 32;
+/** The reader looks this far ahead. After many runs, neighbouring files are spread over many packs. */
+const [WINDOW_ITEMS, WINDOW_BYTES] = [4_096, 8 * MIB];
+
+interface SharedRead extends ByteRange {
+  /** The request starts when the first piece is needed, so files that the store already has cause none. */
+  bytes?: Promise<Buffer> | undefined;
+}
 
 export class PieceReader {
   readonly #backup: Backup;
   readonly #onRead: (sizeBytes: number) => void;
-  /** The least recently used block comes first. */
-  readonly #blocks = new Map<string, Promise<Buffer>>();
+  /** The bytes of a read become garbage when all its pieces have been taken or skipped. */
+  readonly #reads = new WeakMap<Piece, SharedRead>();
 
   constructor(backup: Backup, onRead: (sizeBytes: number) => void) {
     this.#backup = backup;
     this.#onRead = onRead;
+  }
+
+  /** Passes the lines on, after it has planned the reads of their small pieces. */
+  async *planning(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
+    const [window, small]: [Line[], Piece[]] = [[], []];
+    let [items, sizeBytes] = [0, 0];
+    for await (const line of lines) {
+      window.push(line);
+      for (const { pieces } of line.versions) {
+        items += Math.max(1, pieces.length);
+        const last = pieces.at(-1);
+        if (last === undefined || last.length > SMALL_BYTES_MAX) continue;
+        small.push(last);
+        sizeBytes += last.length;
+      }
+      if (items < WINDOW_ITEMS && sizeBytes < WINDOW_BYTES) continue;
+      this.#plan(small.splice(0));
+      yield* window.splice(0);
+      [items, sizeBytes] = [0, 0];
+    }
+    this.#plan(small);
+    yield* window;
+  }
+
+  #plan(small: readonly Piece[]): void {
+    for (const { offset, length, pieces } of planReads(small)) {
+      const read: SharedRead = { offset, length };
+      if (pieces.length > 1) for (const piece of pieces) this.#reads.set(piece, read);
+    }
   }
 
   /** Each piece is verified before it is passed on. @throws QdfsError CORRUPT, also from the stream */
@@ -44,27 +79,24 @@ export class PieceReader {
   }
 
   async #read(piece: Piece): Promise<Uint8Array> {
-    const cached = piece.length <= SMALL_BYTES_MAX ? await this.#fromBlock(piece) : undefined;
+    const cached = await this.#fromSharedRead(piece);
     const bytes = cached === undefined ? await this.#backup.readPiece(piece) : this.#backup.openPiece(piece, cached);
     this.#onRead(bytes.length);
     return bytes;
   }
 
-  /** Returns a copy, because pieces are decrypted in place. Undefined: some part of the block is unreadable. */
-  async #fromBlock({ pack, offset, length }: Piece): Promise<Uint8Array | undefined> {
-    const start = offset - (offset % BLOCK_BYTES);
-    const key = `${pack} ${start}`;
-    // Blocks overlap, so that a small piece is whole in the block in which it begins.
-    const block = this.#blocks.get(key) ?? this.#backup.readPack(pack, { offset: start, length: BLOCK_BYTES + SMALL_BYTES_MAX });
-    this.#blocks.delete(key);
-    this.#blocks.set(key, block);
-    const [oldest = key] = this.#blocks.keys();
-    if (this.#blocks.size > BLOCKS_MAX) this.#blocks.delete(oldest);
+  /** Returns a copy, because pieces are decrypted in place. Undefined means that the piece has to be read alone. */
+  async #fromSharedRead(piece: Piece): Promise<Uint8Array | undefined> {
+    const read = this.#reads.get(piece);
+    if (read === undefined) return undefined;
+    this.#reads.delete(piece);
+    read.bytes ??= this.#backup.readPack(piece.pack, read);
+    const start = piece.offset - read.offset;
     try {
-      return new Uint8Array((await block).subarray(offset - start, offset - start + length));
+      return new Uint8Array((await read.bytes).subarray(start, start + piece.length));
     } catch (error) {
       if (isDamage(error)) return undefined;
-      this.#blocks.delete(key);
+      read.bytes = undefined;
       throw error;
     }
   }

@@ -5,7 +5,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
-import { unlocked } from "../../../core/cluster/retention/locks.ts";
+import { LOCK, retainedUntilMs, unlocked } from "../../../core/cluster/retention/locks.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { Kind, type Version } from "../../../core/wire/messages.ts";
 import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
@@ -21,8 +21,10 @@ export interface Step {
 export interface FilePlan {
   /** Oldest first. */
   readonly steps: readonly Step[];
-  /** The store has another current version, which stays. */
-  readonly differs: boolean;
+  /** How the store's current version differs from the saved one, if it stays all the same. This continues "the file …". */
+  readonly difference?: string | undefined;
+  /** The store's current version equals the saved one. This step replaces it if its content turns out to be damaged. */
+  readonly repair?: Step;
   /** The number of older saved versions that the store lacks, and that cannot be put under this name. */
   readonly skippedVersions: number;
 }
@@ -33,14 +35,15 @@ export function planFile(
   stored: readonly Version[],
   settings: BucketSettings,
   overwrite: boolean,
+  nowMs: number,
 ): FilePlan {
   const known = new Set(
     stored.flatMap((one) => [ownId(storedId(one)), ...originsIn(one.headers).map(({ versionId }) => versionId)]),
   );
-  const plan = (steps: readonly Step[], differs = false): FilePlan => {
+  const plan = (steps: readonly Step[], difference?: string): FilePlan => {
     const written = new Set(steps.map(({ version }) => version));
     const skipped = versions.slice(0, -1).filter((one) => one.kind !== "deleted" && !written.has(one) && !known.has(ownId(one)));
-    return { steps, differs, skippedVersions: skipped.length };
+    return { steps, difference, skippedVersions: skipped.length };
   };
   const history = historySteps(versions, settings);
   const [top] = stored;
@@ -48,10 +51,26 @@ export function planFile(
   const remaining = remainingSteps(history, stored);
   if (remaining.length > 0 && !remaining.some(({ version }) => known.has(ownId(version)))) return plan(remaining);
   const current = versions.at(-1);
-  if (current === undefined || current.kind === "deleted" || isSame(top, current)) return plan([]);
+  if (current === undefined || current.kind === "deleted") return plan([]);
+  const lockLoss = settings.objectLock && lostLock(top, current, nowMs);
+  const difference = isSame(top, current) ? lockLoss : "differs from the backup";
+  if (difference === undefined) return current.sizeBytes === 0 ? plan([]) : { ...plan([]), repair: repairOf(top, current) };
   // With its old time, the version would make the one below it count as replaced long ago, and retention would discard that.
   if (top.tombstone || overwrite) return plan([{ version: current, keepsTime: false }]);
-  return plan([], !isMarker(path) || current.sizeBytes > 0);
+  return plan([], !isMarker(path) || current.sizeBytes > 0 ? difference : undefined);
+}
+
+/** A repair changes only the content. A lock that was added since the backup stays, and a withdrawn ACL does not return. */
+function repairOf(stored: Version, saved: SavedVersion): Step {
+  const { modifiedAtMs, modifiedNs, headers } = stored;
+  return { version: { ...saved, modifiedAtMs, modifiedNs, headers: { ...headers, etag: etagOf(stored) } }, keepsTime: false };
+}
+
+function lostLock(stored: Version, saved: SavedVersion, nowMs: number): string | undefined {
+  if (saved.headers[LOCK.HOLD] === "ON" && stored.headers[LOCK.HOLD] !== "ON")
+    return "lacks the legal hold that it has in the backup";
+  const isShorter = retainedUntilMs(saved.headers) > Math.max(nowMs, retainedUntilMs(stored.headers));
+  return isShorter ? "has a shorter retention than in the backup" : undefined;
 }
 
 /**

@@ -4,7 +4,7 @@ import type { VersionId } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
-import { ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
@@ -14,6 +14,7 @@ import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Version } from "../../../core/wire/messages.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
+import { damageOf } from "../../../frontends/past/readable.ts";
 import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, ListReference, SavedVersion } from "../format/records.ts";
 import { bucketIn, type Placement, placed } from "../settings/placement.ts";
@@ -114,7 +115,8 @@ export class FileRestore {
       events.fail(`the files from ${JSON.stringify(first)} to ${JSON.stringify(last)}`, error);
     const collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
     const weigh = ({ versions }: Line): number => Math.min(bytesOf(versions), STREAM_BYTES);
-    await inParallel(selectedLines(this.#job, placement.from, onDamage), BOUNDS, weigh, async (line) => {
+    const lines = this.#pieces.planning(selectedLines(this.#job, placement.from, onDamage));
+    await inParallel(lines, BOUNDS, weigh, async (line) => {
       const path = placed(placement, line.path);
       collector.moved(GARBAGE_BYTES);
       let mustRead = !isEmpty || isMarker(path);
@@ -141,12 +143,14 @@ export class FileRestore {
   }
 
   #plan(line: Line, path: Path, stored: readonly Version[]): FilePlan {
-    return planFile(line, stored, this.#settings(path), this.#job.overwrite);
+    return planFile(line, stored, this.#settings(path), this.#job.overwrite, this.#job.client.timeMs());
   }
 
   async #restore(line: Line, path: Path, stored: readonly Version[]): Promise<void> {
     const { events, dryRun } = this.#job;
-    const { steps, differs, skippedVersions } = this.#plan(line, path, stored);
+    const { repair, difference, skippedVersions, ...plan } = this.#plan(line, path, stored);
+    const isDamaged = repair !== undefined && (await this.#damageOf(path, stored[0])) !== undefined;
+    const steps = isDamaged ? [repair] : plan.steps;
     const counts = this.#counts;
     const one = isMarker(path) ? 0 : 1;
     let top = stored[0] && storedId(stored[0]);
@@ -164,18 +168,27 @@ export class FileRestore {
         events.fail(path, new QdfsError(error.code, `${which} is not restored${effect}: ${error.message}`, error.details));
       }
     }
+    // A put shares chunks with the version that it replaces, so only a read proves that the repair has worked.
+    const damage = isDamaged && isWhole && !dryRun ? await this.#damageOf(path, top) : undefined;
+    if (damage !== undefined) throw new QdfsError("CORRUPT", `the file was written again, but is still unreadable: ${damage}`);
     events.advance?.(bytesOf(line.versions) - (dryRun ? 0 : bytesOf(steps.map(({ version }) => version))));
     counts.skippedVersions += skippedVersions;
-    if (differs) {
+    if (difference !== undefined) {
       counts.differing += 1;
-      events.fail(
-        path,
-        new QdfsError("ALREADY_EXISTS", "the file differs from the backup; add --overwrite or --into to restore it"),
-      );
+      events.fail(path, new QdfsError("ALREADY_EXISTS", `the file ${difference}; add --overwrite or --into to restore it`));
     } else if (steps.length === 0) counts.unchanged += one;
     else if (isWhole) {
       counts.files += one;
       events.restored?.(path);
+    }
+  }
+
+  async #damageOf(path: Path, top: Pick<VersionId, "version"> | undefined): Promise<string | undefined> {
+    try {
+      return top && (await damageOf(this.#job.client, path, top.version));
+    } catch (error) {
+      if (codeOf(error) !== "NOT_FOUND") throw error;
+      throw new QdfsError("VERSION_DIFFERS", "the file was changed while it was being checked");
     }
   }
 

@@ -70,7 +70,8 @@ export async function restoreStore(
   if (!isMarker(placement.from) && (await hasLines(source, markerOf(path))) !== "no")
     events.warn(`only the file ${JSON.stringify(path)} is restored. For the directory of that name, add "/" to the path`);
 
-  const { settings: present } = await readStoreSettings(client, runtime);
+  const destinations = bucketIn(placement.to) === "" ? saved.buckets.map(({ name }) => name) : [bucketIn(placement.to)];
+  const { settings: present } = await readStoreSettings(client, runtime, destinations);
   const stores: Stores = { client, runtime, saved, present };
   const isSameStore = client.map.clusterId === source.generation.clusterId;
   const plans = await planBuckets(stores, source, placement);
@@ -124,7 +125,8 @@ async function writeSettings(
 ): Promise<void> {
   await client.requireFeature("originalTimes", "a backup can be restored");
   if (identities !== undefined) failIdentities(await restoreIdentities(admin, saved, identities), events);
-  const now = identities === undefined ? present : (await readStoreSettings(client, runtime)).settings;
+  const names = plans.map(({ name }) => name);
+  const now = identities === undefined ? present : (await readStoreSettings(client, runtime, names)).settings;
   for (const text of await restoreBuckets(admin, plans, now)) events.warn(text);
 }
 

@@ -3,6 +3,7 @@ import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import type { Backup } from "../format/backup.ts";
 import { LISTS, type Line, type ListReference, padded } from "../format/records.ts";
+import { PackUsage } from "./pack-usage.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 /** A list ends with the line that reaches this size. */
@@ -21,7 +22,7 @@ export function encoded(line: Line): EncodedLine {
 export class ListWriter {
   readonly totals = { files: 0, versions: 0, sizeBytes: 0 };
   /** How many bytes of each pack the lines use. */
-  readonly usedBytes = new Map<string, number>();
+  readonly usedBytes = new PackUsage();
   /** Complete after `finish`. */
   readonly references: ListReference[] = [];
   readonly #backup: Backup;
@@ -51,7 +52,7 @@ export class ListWriter {
     }
     for (const { sizeBytes, pieces } of versions) {
       this.totals.sizeBytes += sizeBytes;
-      for (const { pack, length } of pieces) this.usedBytes.set(pack, (this.usedBytes.get(pack) ?? 0) + length);
+      for (const piece of pieces) this.usedBytes.add(piece);
     }
   }
 

@@ -81,7 +81,7 @@ export class Merge {
       await lists.finish();
     } catch (error) {
       await saving.untilAtMost(0).catch(ignoreFailure);
-      await packs.finish().catch(ignoreFailure);
+      await packs.abandon();
       await lists.finish().catch(ignoreFailure);
       throw error;
     }
@@ -125,10 +125,10 @@ export class Merge {
   async #saveBatch(batch: readonly Item[]): Promise<void> {
     const { lock, packs, lists, progress } = this.#parts;
     lock.requireHeld();
-    const addedBefore = packs.addedBytes;
+    const offeredBefore = packs.offeredBytes;
     const changed = batch.filter(({ line }) => line === undefined);
     await forEachConcurrently(changed, FILES_IN_FLIGHT, async (item) => {
-      item.line = await this.#saveFile(item);
+      item.line = await packs.saved.expecting(item.earlier, () => this.#saveFile(item));
     });
     for (const { file, previous, line } of batch) {
       this.losses.compare(file.entry.name, previous, line);
@@ -139,10 +139,10 @@ export class Merge {
     }
     this.#collector.moved(changed.length * GARBAGE_BYTES);
     // The progress began with the size of all current versions. Replace this batch's share of that with what was really read.
-    progress.expect(packs.addedBytes - addedBefore);
+    progress.expect(packs.offeredBytes - offeredBefore);
     progress.spare(batch.reduce((sum, { file: { entry } }) => sum + (entry.deleted ? 0 : entry.sizeBytes), 0));
-    if (packs.addedBytes - this.#checkpointBytes < CHECKPOINT_BYTES / 2) return;
-    this.#checkpointBytes = packs.addedBytes;
+    if (packs.offeredBytes - this.#checkpointBytes < CHECKPOINT_BYTES / 2) return;
+    this.#checkpointBytes = packs.offeredBytes;
     await lists.cut();
   }
 

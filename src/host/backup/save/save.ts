@@ -24,6 +24,7 @@ import { Merge } from "./merge.ts";
 import { requireOutsideDataDirectory, requireOutsideStore } from "./outside-store.ts";
 import { PackWriter } from "./pack-writer.ts";
 import { writeRescueFiles } from "./rescue-files.ts";
+import { SavedPieces } from "./saved-pieces.ts";
 import { epochOf, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
 
@@ -153,7 +154,8 @@ async function writeFiles(
   const stored = await readStoredPacks(backup.target, previous);
   if (stored.brokenCount > 0)
     warn(`the backup has ${formatMany(stored.brokenCount, "missing or damaged pack")}; what the store still has is saved again`);
-  const [packs, lists] = [new PackWriter(backup), new ListWriter(backup, name)];
+  const packs = new PackWriter(backup, new SavedPieces(backup, stored, previous, number));
+  const lists = new ListWriter(backup, name);
   const earlier = {
     previous: new EarlierLines(backup, previous?.lists ?? [], warn),
     interrupted: (await interruptedLists(backup, number)).map((found) => new EarlierLines(backup, found, warn)),

@@ -26,8 +26,15 @@ export interface StoreSettings {
   readonly warnings: readonly string[];
 }
 
-/** @throws QdfsError ACCESS_DENIED: the client is not an admin; CORRUPT; CLUSTER_WAITING: the list of buckets is incomplete */
-export async function readStoreSettings(client: Client, runtime: Runtime): Promise<StoreSettings> {
+/**
+ * The `expected` buckets are read even if they have no directory yet, as after an interrupted restore.
+ * @throws QdfsError ACCESS_DENIED: the client is not an admin; CORRUPT; CLUSTER_WAITING: the list of buckets is incomplete
+ */
+export async function readStoreSettings(
+  client: Client,
+  runtime: Runtime,
+  expected: readonly string[] = [],
+): Promise<StoreSettings> {
   const directories = await topDirectories(client, runtime); // this comes first, because it waits for a starting server
   const listed = await new S3Keys(client, runtime).list();
   const isSecure = !isOpen(client.map);
@@ -54,7 +61,7 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
     const [settings, policy] = await Promise.all([stored.readSettings(name), policies.of(name)]);
     if (settings !== undefined) buckets.push({ name, settings: savedPart(settings), policy: policy && savedPolicy(policy) });
   };
-  await inParallel(directories, BOUNDS, () => 1, readBucket);
+  await inParallel(new Set([...directories, ...expected]), BOUNDS, () => 1, readBucket);
 
   const webhookFormat = await storedWebhookFormat(client);
   const settings: SavedSettings = {

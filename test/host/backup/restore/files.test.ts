@@ -101,7 +101,8 @@ test.if(LONG)("a damaged backup returns all that is intact, and names the rest",
   await using old = await startStore();
   await using store = await startStore();
   const large = randomBytes(9 * 2 ** 20);
-  for (const name of ["bad-large", "large"]) await old.client.put(`/d/${name}`, large);
+  await old.client.put("/d/large", large);
+  await old.client.put("/d/bad-large", randomBytes(large.length));
   for (const name of ["bad-small", "small"]) await old.client.put(`/d/${name}`, bytes(name));
   const source = await old.save();
   const { backup, generation } = source;

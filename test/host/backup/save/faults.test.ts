@@ -76,7 +76,9 @@ test.if(LONG)(
       const first = codeFrom(site.start({ around }));
       await site.until(frozen.promise);
       site.target.nowMs += 2 * LAPSE_MS;
-      await site.put("/changed", "last"); // so that the second run does not use the pack of the first
+      await site.put("/changed", "other"); // so that the second run deletes the pack of the first
+      await site.save();
+      await site.put("/changed", "last");
       await site.save();
       thawed.resolve();
       expect([undefined, "CONFLICT", "WRONG_STATE"]).toContain(await site.until(first));

@@ -223,7 +223,7 @@ test("files are saved with the bucket settings that were made for them during th
   const { generation, addedBytes } = await site.save();
   expect(generation.settings.buckets).toMatchObject([{ settings: { publicRead: false } }, { settings: { objectLock: {} } }]);
   expect(await site.contents()).toMatchObject({ "/closed/secret": ["x"], "/locked/a": ["x", "x"] });
-  expect([addedBytes, site.warnings, site.target.names("lists/").length]).toEqual([3, [], 1]);
+  expect([addedBytes, site.warnings, site.target.names("lists/").length]).toEqual([1, [], 1]);
 });
 
 test("a store whose buckets never stop changing is still saved, with the latest settings and a warning", async () => {
