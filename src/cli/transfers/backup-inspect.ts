@@ -6,6 +6,8 @@ import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "..
 import type { Backup } from "../../host/backup/format/backup.ts";
 import { type Generation, numberOf, type Pin } from "../../host/backup/format/records.ts";
 import { type Expired, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
+import { type InexactDirectory, notesOf } from "../../host/backup/format/notes.ts";
+import { formatInexact } from "../../host/backup/save/inexact.ts";
 import { BackupLock } from "../../host/backup/save/lock.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
 import { type Output, table } from "../output/output.ts";
@@ -15,12 +17,15 @@ import { cleanUpIfInterrupted } from "../process/signals.ts";
 interface GenerationRow extends Omit<Generation, "problems" | "pins" | "lists" | "packs" | "settings" | "writtenBy"> {
   readonly generation: number;
   readonly complete: boolean;
+  /** Null for a generation of 0.5.0, which saved no particular moment. */
+  readonly inexact: readonly InexactDirectory[] | null;
 }
 
 export function generationRow(generation: Generation): GenerationRow {
   const { name, startedAtMs, finishedAtMs, clusterId, files, versions, sizeBytes, problemCount } = generation;
   const counts = { files, versions, sizeBytes, problemCount };
-  return { generation: numberOf(name), name, startedAtMs, finishedAtMs, clusterId, ...counts, complete: problemCount === 0 };
+  const state = { complete: problemCount === 0, inexact: notesOf(generation).inexact ?? null };
+  return { generation: numberOf(name), name, startedAtMs, finishedAtMs, clusterId, ...counts, ...state };
 }
 
 export function warn(output: Output, text: string): void {
@@ -53,7 +58,7 @@ export async function listGenerations(output: Output, backup: Backup): Promise<E
       { title: "FILES", cell: (row) => formatCount(row.files), right: true },
       { title: "VERSIONS", cell: (row) => formatCount(row.versions), right: true },
       { title: "SIZE", cell: (row) => formatSize(row.sizeBytes), right: true },
-      { title: "STATE", cell: stateOf },
+      { title: "STATE", cell: (row) => [stateOf(row), ...formatInexact(row.inexact ?? [])].join("; ") },
     ]);
     output.text(text);
   }

@@ -5,9 +5,9 @@ export interface BackupFinding {
   readonly what: string;
 }
 
-/** Versioning is only worth knowing: together with a lifecycle rule, it protects a backup. */
+/** Two kinds are only notes: versioning with a lifecycle rule protects a backup, and a cache may be inexact every night. */
 export function needsAttention({ kind }: BackupFinding): boolean {
-  return kind !== "backup-versioned";
+  return kind !== "backup-versioned" && kind !== "backup-inexact";
 }
 
 /** The state of the backups to one target, as `doctor`, the web console and the metrics report it. */

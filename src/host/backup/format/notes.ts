@@ -1,0 +1,23 @@
+/**
+ * Facts about a generation that a restore does not need. They are stored inside `settings.users`, because that is the only part
+ * of a generation in which 0.5.0 accepts an unknown field.
+ */
+import * as v from "valibot";
+import type { Generation } from "./records.ts";
+
+const Notes = v.object({
+  /** The top-level directories that were not saved as they were at one moment. Absent if the run saved no particular moment. */
+  inexact: v.optional(v.array(v.object({ path: v.string(), advice: v.string() }))),
+});
+type Notes = v.InferOutput<typeof Notes>;
+
+const WithNotes = v.object({ users: v.object({ backupNotes: Notes }) });
+
+export function notesOf({ settings }: Generation): Notes {
+  return v.is(WithNotes, settings) ? settings.users.backupNotes : {};
+}
+
+/** Returns the settings with the notes added. */
+export function withNotes(settings: { readonly users: unknown }, backupNotes: Notes): Generation["settings"] {
+  return { ...settings, users: Object.assign({}, settings.users, { backupNotes }) };
+}
