@@ -3,7 +3,7 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { redactedUrl } from "../../core/base/redact.ts";
-import { BACKUP_RUNS, BACKUP_SCHEDULE, WEBHOOK_FORMAT, webhookName } from "../../core/base/register-name.ts";
+import { BACKUP_COUNTERS, BACKUP_RUNS, BACKUP_SCHEDULE, WEBHOOK_FORMAT, webhookName } from "../../core/base/register-name.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { secretOfVariable } from "../../host/local/small-file.ts";
 
@@ -20,7 +20,9 @@ function tokenVariableOf(name: string): string {
 /** Keeps the last webhook of each name. @throws QdfsError BAD_USAGE if two would store their progress in the same register */
 export function distinctWebhooks(all: readonly WebhookOptions[]): readonly WebhookOptions[] {
   const webhooks = [...new Map(all.map((webhook) => [webhook.name, webhook])).values()];
-  const reserved = webhooks.find(({ name }) => [BACKUP_RUNS, BACKUP_SCHEDULE, WEBHOOK_FORMAT].includes(webhookName(name)));
+  const reserved = webhooks.find(({ name }) =>
+    [BACKUP_COUNTERS, BACKUP_RUNS, BACKUP_SCHEDULE, WEBHOOK_FORMAT].includes(webhookName(name)),
+  );
   if (reserved !== undefined)
     throw new QdfsError("BAD_USAGE", `the name ${reserved.name} is reserved, so no webhook can have it`);
   if (new Set(webhooks.map(({ name }) => webhookName(name))).size === webhooks.length) return webhooks;

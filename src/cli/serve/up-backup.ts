@@ -39,7 +39,7 @@ export async function prepareBackup(flags: BackupFlags, output: Output): Promise
     import("../../adapters/runtime/runtime.ts"),
   ]);
   parseTimesOfDay(at);
-  if (keep !== undefined) parseDuration(keep);
+  const keepMs = keep === undefined ? undefined : parseDuration(keep);
   const passedOn = [`--to=${target}`, ...(keep ? [`--keep=${keep}`] : []), ...(key ? [`--backup-key=${key}`] : [])];
   const say = (text: string): void => output.notice(oneLine(text), "backup");
   const stopping = new AbortController();
@@ -50,7 +50,9 @@ export async function prepareBackup(flags: BackupFlags, output: Output): Promise
       const runtime = realRuntime("quiet");
       const client = await connect({ addresses: [address()], runtime });
       const backUp = (): Promise<string | undefined> => runBackupProcess({ flags: passedOn, address: address(), signal, say });
-      running = new BackupSchedule(client, runtime, { target, at, signal, backUp, say }).run().finally(() => client.close());
+      running = new BackupSchedule(client, runtime, { target, at, keepMs, signal, backUp, say })
+        .run()
+        .finally(() => client.close());
     },
     stop: async () => {
       stopping.abort();

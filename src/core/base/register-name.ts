@@ -37,6 +37,7 @@ export const USERS: Path = "users";
  * gateways may read them, tokens for a directory cannot, and they accept writes on a full disk.
  */
 export const BACKUP_RUNS: Path = "webhook __backup_runs";
+export const BACKUP_COUNTERS: Path = "webhook __backup_counters";
 export const BACKUP_SCHEDULE: Path = "webhook __backup_timer";
 export const WEBHOOK_FORMAT: Path = "webhook __record_format";
 

@@ -13,6 +13,7 @@ import { json, StoredValue } from "./stored-value.ts";
 
 const TARGETS_MAX = 10;
 const TEXT_LENGTH_MAX = 500;
+const PINS_LENGTH_MAX = 2_000;
 const TIMEOUT_MS = 5_000;
 /** A recorded time that is further in the future than this is not believed. */
 export const CLOCK_SKEW_MS_MAX = 3_600_000;
@@ -24,6 +25,10 @@ const Schedule = v.looseObject({
   sinceMs: v.number(),
   startedAtMs: v.number(),
   seenAtMs: v.number(),
+  /** This equals `seenAtMs` if a server with the schedule has stopped, and none has confirmed the schedule since. */
+  stoppedAfterMs: v.optional(v.number()),
+  /** The value of `--backup-keep`, or null without that flag. Servers of 0.5.0 do not record it. */
+  keepMs: v.nullish(v.number()),
 });
 
 const TargetRecord = v.looseObject({
@@ -37,7 +42,10 @@ const TargetRecord = v.looseObject({
   /** The latest generation. The ID tells disks apart that take turns at one mount point. */
   newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number() })),
   pinned: v.optional(v.string()),
+  heldBack: v.optional(v.string()),
   schedule: v.optional(Schedule),
+  /** The schedule of a job outside the servers, and when that job last ran. */
+  cron: v.optional(v.looseObject({ expression: v.string(), seenAtMs: v.number() })),
   /** The latest run that a schedule has begun. The numbers start again at each scheduled time. */
   attempt: v.optional(v.looseObject({ number: v.number(), atMs: v.number() })),
 });
@@ -52,8 +60,12 @@ export interface BackupRun {
   /** The generation that the run has added, and what it has noticed. Without a generation, the earlier findings stay. */
   readonly newest?: TargetRecord["newest"];
   readonly findings?: readonly BackupFinding[];
-  /** Why a generation is pinned until `--accept`. Null means that none is, and undefined that the run did not find out. */
+  /** One line for each pin, newest first. Null means that there is none, and undefined that the run did not find out. */
   readonly pinned?: string | null | undefined;
+  /** Why expiry is held back, with null and undefined as for `pinned`. */
+  readonly heldBack?: string | null | undefined;
+  /** The cron expression of the job that has started the run. */
+  readonly cron?: string | undefined;
 }
 
 /** The record that was changed last comes first. */
@@ -76,7 +88,9 @@ export async function recordBackupRun(client: Client, { clock }: Pick<Runtime, "
     ...(run.newest && { newest: run.newest, findings: findingsOf(run, before) }),
     problem: problem && redacted(problem).slice(0, TEXT_LENGTH_MAX),
     ...(problem === undefined && { successAtMs: startedAtMs }),
-    ...(pinned !== undefined && { pinned: pinned?.slice(0, TEXT_LENGTH_MAX) }),
+    ...(pinned !== undefined && { pinned: pinned?.slice(0, PINS_LENGTH_MAX) }),
+    ...(run.heldBack !== undefined && { heldBack: run.heldBack ?? undefined }),
+    ...(run.cron && { cron: { expression: run.cron.slice(0, TEXT_LENGTH_MAX), seenAtMs: clock.wallMs() } }),
   }));
 }
 
@@ -94,7 +108,12 @@ function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: T
 
 /** The record of a target, which is empty if the target is new. @throws QdfsError as a read */
 export async function readTarget(client: Client, typed: string): Promise<TargetRecord> {
-  return recordIn((await backupRuns(client).read(TIMEOUT_MS))?.value ?? [], typed);
+  return recordIn(await readTargets(client), typed);
+}
+
+/** @throws QdfsError as a read */
+export async function readTargets(client: Client): Promise<readonly TargetRecord[]> {
+  return (await backupRuns(client).read(TIMEOUT_MS))?.value ?? [];
 }
 
 /** Replaces the fields that `change` returns. @throws QdfsError as a put */
@@ -102,6 +121,7 @@ export async function changeTarget(
   client: Client,
   typed: string,
   change: (before: TargetRecord) => Partial<TargetRecord>,
+  timeoutMs: number = TIMEOUT_MS,
 ): Promise<void> {
   const changed = (records: TargetRecord[] = []): TargetRecord[] => {
     const before = recordIn(records, typed);
@@ -112,7 +132,7 @@ export async function changeTarget(
     const dropped = others.findLast(({ successAtMs }) => successAtMs === undefined) ?? others.at(-1);
     return [after, ...others.filter((record) => record !== dropped)];
   };
-  await backupRuns(client).update(changed, { timeoutMs: TIMEOUT_MS });
+  await backupRuns(client).update(changed, { timeoutMs });
 }
 
 function recordIn(records: readonly TargetRecord[], typed: string): TargetRecord {

@@ -10,6 +10,21 @@ const SCHEDULED_AGE_MS_MAX = 36 * HOUR_MS;
 /** A target or a schedule counts as given up after this time without use. It leaves a day's margin for weekly runs. */
 const UNUSED_MS = 8 * 24 * HOUR_MS;
 const READ_TIMEOUT_MS = 2_000;
+/** How often a server confirms that it still has its schedule. */
+export const CONFIRM_EVERY_MS: number = HOUR_MS;
+/** The cron expressions that run at least once on every day. */
+const DAILY_CRON = /^\s*(\S+\s+\S+(\s+[*?]){3}|@(hourly|daily|midnight))\s*$/;
+
+/** A schedule still counts for some days after it has ended, because its flags may have been forgotten. */
+export function hasRecentSchedule({ schedule }: TargetRecord, nowMs: number): boolean {
+  return schedule !== undefined && nowMs - schedule.seenAtMs < UNUSED_MS;
+}
+
+/** A server that was killed could not record its stop, so missing confirmations also end a schedule. */
+export function hasRunningSchedule({ schedule }: TargetRecord, nowMs: number): boolean {
+  if (schedule === undefined) return false;
+  return schedule.stoppedAfterMs !== schedule.seenAtMs && nowMs - schedule.seenAtMs < 2 * CONFIRM_EVERY_MS;
+}
 
 /** Returns undefined if the cluster cannot answer now, or the client may not ask. */
 export async function readBackups(client: Client, nowMs: number): Promise<readonly BackupStatus[] | undefined> {
@@ -24,15 +39,17 @@ export async function readBackups(client: Client, nowMs: number): Promise<readon
 /** The targets that are in use, and the one with the newest backup, however old that is. */
 export function backupStatuses(records: readonly TargetRecord[], nowMs: number): readonly BackupStatus[] {
   const lastStartMs = Math.max(...records.map(({ schedule }) => schedule?.startedAtMs ?? 0).filter((atMs) => atMs <= nowMs));
-  const all = records.map(({ target, ranAtMs = 0, successAtMs, schedule, findings = [], problem, pinned }, index) => {
+  const all = records.map((record, index) => {
+    const { target, ranAtMs = 0, successAtMs, schedule, findings = [], problem, pinned } = record;
     // A server that was restarted with another target no longer confirms its former schedule.
-    const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && nowMs - schedule.seenAtMs < UNUSED_MS;
+    const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && hasRecentSchedule(record, nowMs);
+    const cron = record.cron && nowMs - record.cron.seenAtMs < UNUSED_MS ? record.cron.expression : undefined;
     const ageMs = nowMs - (successAtMs ?? schedule?.sinceMs ?? ranAtMs);
     const status: BackupStatus = {
       target,
       successAtMs: successAtMs ?? null,
       ageMs: Math.max(0, ageMs),
-      ageMsMax: isScheduled ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,
+      ageMsMax: isScheduled || DAILY_CRON.test(cron ?? "") ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,
       schedule: isScheduled ? schedule.at : null,
       problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
       findings,

@@ -15,12 +15,14 @@ import {
   recordedName,
   type TargetRecord,
 } from "../../frontends/buckets/backup-runs.ts";
+import { CONFIRM_EVERY_MS, hasRunningSchedule } from "../../frontends/buckets/backup-status.ts";
 import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
 import { json, StoredValue } from "../../frontends/buckets/stored-value.ts";
 import { dueAttempt, parseTimesOfDay } from "./due.ts";
 
 const CHECK_EVERY_MS = 60_000;
-const CONFIRM_EVERY_MS = 3_600_000;
+/** A cluster that is shutting down may no longer take writes, which must not delay the stop for long. */
+const STOP_TIMEOUT_MS = 1_000;
 /** A machine whose last run has failed lets the others go first, because the target may be mounted on only one of them. */
 const DELAY_AFTER_FAILURE_MS = 2 * CHECK_EVERY_MS;
 
@@ -32,6 +34,8 @@ export interface ScheduleOptions {
   readonly target: string;
   /** The value of `--backup-at`. */
   readonly at: string;
+  /** The value of `--backup-keep`. */
+  readonly keepMs: number | undefined;
   /** Ends the schedule. `backUp` must then return soon. */
   readonly signal: AbortSignal;
   /** Runs one backup. Returns why it has failed, or undefined. */
@@ -73,6 +77,11 @@ export class BackupSchedule {
       }
       await pause(timers, CHECK_EVERY_MS - (clock.wallMs() % CHECK_EVERY_MS), signal);
     }
+    // Any other machine that has this schedule confirms it again at its next check.
+    const stopped = ({ schedule }: TargetRecord): Partial<TargetRecord> => ({
+      schedule: schedule && { ...schedule, stoppedAfterMs: schedule.seenAtMs },
+    });
+    await changeTarget(this.#client, target, stopped, STOP_TIMEOUT_MS).catch(ignoreFailure);
   }
 
   async #check(): Promise<void> {
@@ -98,14 +107,15 @@ export class BackupSchedule {
 
   /** Records that this schedule exists, so that `doctor` notices if it never leads to a backup. Returns the target's record. */
   async #confirmSchedule(): Promise<TargetRecord> {
-    const { target, at } = this.#options;
+    const { target, at, keepMs = null } = this.#options;
     const record = await readTarget(this.#client, target);
     const nowMs = this.#runtime.clock.wallMs();
-    if (this.#isAnnounced && Math.abs(nowMs - (record.schedule?.seenAtMs ?? 0)) < CONFIRM_EVERY_MS) return record;
+    const isFresh = Math.abs(nowMs - (record.schedule?.seenAtMs ?? 0)) < CONFIRM_EVERY_MS;
+    if (this.#isAnnounced && isFresh && hasRunningSchedule(record, nowMs)) return record;
     await changeTarget(this.#client, target, ({ schedule }) => {
       const sinceMs = Math.min(nowMs, schedule?.sinceMs ?? nowMs);
       const startedAtMs = this.#isAnnounced ? Math.min(nowMs, schedule?.startedAtMs ?? nowMs) : nowMs;
-      return { schedule: { ...schedule, at, sinceMs, startedAtMs, seenAtMs: nowMs } };
+      return { schedule: { ...schedule, at, keepMs, sinceMs, startedAtMs, seenAtMs: nowMs, stoppedAfterMs: undefined } };
     });
     this.#isAnnounced = true;
     return record;
@@ -134,6 +144,7 @@ export class BackupSchedule {
       await pause(this.#runtime.timers, LEASE_RENEW_MS, finished);
       if (finished.aborted) return;
       await this.#lease.renew({}).catch(ignoreFailure);
+      await this.#confirmSchedule().catch(ignoreFailure);
     }
   }
 }

@@ -12,7 +12,7 @@ const LIST_HINT = "`qdfs backup --list TARGET` shows the generations, and --gene
 
 export interface GenerationChoice {
   readonly number?: number | undefined;
-  /** Chooses the newest generation that was finished by this time. */
+  /** Chooses the newest generation that was started by this time. */
   readonly atMs?: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export async function chooseGeneration(backup: Backup, { number, atMs }: Generat
     try {
       const generation = await backup.readGeneration(name);
       // Listings show whole seconds.
-      if (atMs !== undefined && Math.floor(generation.finishedAtMs / 1_000) * 1_000 > atMs) damage = undefined;
+      if (atMs !== undefined && Math.floor(generation.startedAtMs / 1_000) * 1_000 > atMs) damage = undefined;
       else if (damage === undefined) return generation;
       else break;
     } catch (error) {

@@ -3,8 +3,10 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Backup } from "../format/backup.ts";
 import { DAMAGED, GENERATION_NAME, GENERATIONS, type Generation, LIST_NAME, LISTS, PACK_ID, PACKS } from "../format/records.ts";
+import { readRetention } from "../format/retention.ts";
 import { TEMPORARY_SUFFIX } from "../target/target.ts";
 import type { BackupLock } from "./lock.ts";
+import { type ExpiryRule, judgeAge, whyHeldBack } from "./period.ts";
 
 /** This many complete generations stay, whatever the clock says. */
 export const GENERATIONS_MIN = 7;
@@ -13,16 +15,23 @@ const DELETES_IN_FLIGHT = 8;
 export interface Expired {
   readonly expiredGenerations: number;
   readonly freedBytes: number;
+  /** Why generations stay that may be too old. Null if none does, and absent if the run has not looked. */
+  readonly heldBack?: string | null;
   /** What was deleted, but not freed, because the bucket keeps it as old versions. */
   readonly retainedBytes?: number;
 }
 
-/** Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left. */
-export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number): Promise<Expired> {
+/**
+ * Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left.
+ * `keepMs` overrides the remembered period for this call only.
+ */
+export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number | undefined): Promise<Expired> {
   return await lock.holding(async () => {
     const newest = (await backup.generationNames()).at(-1);
     if (newest === undefined) throw new QdfsError("NOT_FOUND", `the backup in ${backup.target.address} has no generation`);
-    return await expire(backup, lock, await backup.readGeneration(newest), keepMs);
+    const generation = await backup.readGeneration(newest);
+    const rule = { keepMs: keepMs ?? (await readRetention(backup, generation)).keepMs, ignoresFileTimes: keepMs !== undefined };
+    return await expire(backup, lock, generation, rule);
   });
 }
 
@@ -31,16 +40,23 @@ export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: numbe
  * them, even if this process freezes and loses the lock. Ages count from `newest`, so they do not grow while backups fail.
  * @throws QdfsError CORRUPT if a generation is unreadable. Nothing is deleted then, because its packs are unknown
  */
-export async function expire(backup: Backup, lock: BackupLock, newest: Generation, keepMs: number): Promise<Expired> {
+export async function expire(backup: Backup, lock: BackupLock, newest: Generation, rule: ExpiryRule): Promise<Expired> {
   const { target } = backup;
   const names = await backup.generationNames();
   if (names.at(-1) !== newest.name) throw new QdfsError("WRONG_STATE", `${target.address} does not list the new generation last`);
   const [kept, usedPacks] = [new Set<string>(), new Set<string>()];
-  let completeCount = 0;
+  const fileTimes = new Map<string, number>();
+  for await (const { name, modifiedAtMs } of target.list(GENERATIONS)) fileTimes.set(name, modifiedAtMs);
+  const fileTimeOf = (name: string): number => fileTimes.get(GENERATIONS + name) ?? Number.NaN;
+  let [completeCount, disputedCount] = [0, 0];
   for (const name of names.toReversed()) {
     const { finishedAtMs, problemCount, packs } = await backup.readGeneration(name);
     const isPinned = newest.pins.some(({ generation }) => generation === name);
-    if (completeCount >= GENERATIONS_MIN && !isPinned && finishedAtMs <= newest.finishedAtMs - keepMs) continue;
+    if (completeCount >= GENERATIONS_MIN && !isPinned) {
+      const age = judgeAge(rule, newest.finishedAtMs - finishedAtMs, fileTimeOf(newest.name) - fileTimeOf(name));
+      if (age === "old") continue;
+      if (age === "disputed") disputedCount += 1;
+    }
     if (problemCount === 0) completeCount += 1;
     kept.add(name);
     for (const { id } of packs) usedPacks.add(id);
@@ -74,5 +90,10 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
   await lock.confirm();
   for (const folder of [PACKS, DAMAGED]) await deleteIn(folder);
   const retainedBytes = deletedBytes > 0 && (await target.rules?.())?.keepsVersions ? deletedBytes : 0;
-  return { expiredGenerations: names.length - kept.size, retainedBytes, freedBytes: deletedBytes - retainedBytes };
+  return {
+    expiredGenerations: names.length - kept.size,
+    heldBack: whyHeldBack(rule, disputedCount),
+    retainedBytes,
+    freedBytes: deletedBytes - retainedBytes,
+  };
 }

@@ -6,7 +6,7 @@ import { syncDirectoryNow } from "../../../adapters/storage/files/directory-sync
 import { readKeyFile } from "../../../adapters/storage/files/key-file.ts";
 import { KEY_BYTES } from "../../../adapters/storage/files/sealing-key.ts";
 import type { Client } from "../../../client/client.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { kmsKeyIn } from "../../../core/base/minio-kms-key.ts";
 import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
 import type { Runtime } from "../../../core/ports.ts";
@@ -26,6 +26,9 @@ export async function initBackup(client: Client, runtime: Runtime, target: Targe
   requireOutsideDataDirectory(target);
   await readStoreSettings(client, runtime); // a caller without the rights for a backup must not create one
   await target.create();
+  // A first run that was interrupted may be repeated with the same flags, as Kubernetes does with a Job.
+  const begun = await Backup.open(target, keyFile).catch(ignoreFailure);
+  if (begun && (await begun.generationNames()).length === 0) return begun;
   await requireEmpty(target);
   const lock = new BackupLock(target, runtime.timers);
   return await lock.holding(async () => {

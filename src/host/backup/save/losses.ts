@@ -2,34 +2,57 @@
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
 import type { Line, SavedVersion } from "../format/records.ts";
 
-/** A smaller bucket counts only if it has shrunk, because a few files, such as database dumps, are often replaced daily. */
-const REPLACED_FILES_MIN = 10;
+const BUCKETS_NAMED_MAX = 100;
+const NO_FILES = { before: 0, after: 0, lost: 0, beforeBytes: 0, afterBytes: 0 };
+
+export interface Loss {
+  readonly bucket: string;
+  /** The number of files that the bucket had, and of those that were deleted or replaced. */
+  readonly before: number;
+  readonly lost: number;
+  /** Whether the bucket has also shrunk by half, in files or in bytes. */
+  readonly hasShrunk: boolean;
+}
 
 export class Losses {
-  readonly #buckets = new Map<string, { before: number; after: number; lost: number }>();
+  readonly #buckets = new Map<string, typeof NO_FILES>();
 
   /** Compares the previous and the new line of a path. */
   compare(path: string, previous: Line | undefined, next: Line | undefined): void {
     if (path.endsWith("/")) return;
     const [before, after, bucket] = [currentOf(previous), currentOf(next), topDirectoryOf(path)];
-    const counts = this.#buckets.get(bucket) ?? { before: 0, after: 0, lost: 0 };
+    const counts = this.#buckets.get(bucket) ?? { ...NO_FILES };
     this.#buckets.set(bucket, counts);
+    counts.beforeBytes += before?.sizeBytes ?? 0;
+    counts.afterBytes += after?.sizeBytes ?? 0;
     if (after !== undefined) counts.after += 1;
     if (before === undefined) return;
     counts.before += 1;
     if (before !== after && (after === undefined || hashesOf(before) !== hashesOf(after))) counts.lost += 1;
   }
 
-  /** Describes the largest loss. Returns undefined if there is none. */
-  describe(): string | undefined {
-    const [largest, ...others] = [...this.#buckets]
-      .filter(([, { before, after, lost }]) => lost > 0 && 2 * (before < REPLACED_FILES_MIN ? before - after : lost) >= before)
-      .sort(([, a], [, b]) => b.lost - a.lost);
-    if (largest === undefined) return undefined;
-    const [bucket, { before, lost }] = largest;
-    const more = others.length === 0 ? "" : `, and at least half of those in ${formatCount(others.length)} more of the buckets`;
-    return `${formatCount(lost)} of ${formatFiles(before)} in ${JSON.stringify(bucket)} were deleted or replaced after it${more}`;
+  /** The buckets that have lost at least half of their files. The largest loss comes first. */
+  large(): readonly Loss[] {
+    return [...this.#buckets]
+      .filter(([, { before, lost }]) => lost > 0 && 2 * lost >= before)
+      .map(([bucket, { before, after, lost, beforeBytes, afterBytes }]) => ({
+        bucket,
+        before,
+        lost,
+        hasShrunk: 2 * after <= before || 2 * afterBytes < beforeBytes,
+      }))
+      .sort((a, b) => b.lost - a.lost);
   }
+}
+
+/** The reason of the pin on the generation before these losses. */
+export function describeLosses(losses: readonly Loss[]): string {
+  const named = losses
+    .slice(0, BUCKETS_NAMED_MAX)
+    .map(({ bucket, before, lost }) => `${formatCount(lost)} of ${formatFiles(before)} in ${JSON.stringify(bucket)}`);
+  const otherCount = losses.length - named.length;
+  const more = otherCount === 0 ? "" : `, and at least half of those in ${formatCount(otherCount)} more of the buckets`;
+  return `${named.join(", ")} were deleted or replaced after it${more}`;
 }
 
 /** `/photos/` for `/photos/a/b`, and `/` for a file in the root. */

@@ -12,7 +12,7 @@ import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
-import { GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Pin, type Problem, padded } from "../format/records.ts";
+import { GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
@@ -24,30 +24,30 @@ import { Merge } from "./merge.ts";
 import { requireOutsideDataDirectory, requireOutsideStore } from "./outside-store.ts";
 import { PackWriter } from "./pack-writer.ts";
 import { writeRescueFiles } from "./rescue-files.ts";
+import { RetentionPolicy, type RetentionRequest } from "./retention-policy.ts";
 import { SavedPieces } from "./saved-pieces.ts";
 import { epochOf, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
 
+export { UNCONFIRMED_RESTORE } from "./retention-policy.ts";
+
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
 const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0 };
-/** The reason of the pin that `qdfs confirm-restore` ends. It is stored, so it must not change. */
-export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
 
-export interface SaveOptions {
+export interface SaveOptions extends RetentionRequest {
   readonly client: Client;
   readonly runtime: Runtime;
   readonly backup: Backup;
   /** The run takes and releases it. */
   readonly lock: BackupLock;
-  readonly keepMs: number;
-  /** Continue the backup of another cluster. */
-  readonly adopts: boolean;
-  /** The losses until now were intended, so they pin no generation. */
-  readonly accepts: boolean;
   readonly progress: Pick<Progress, "advance" | "spare" | "expect">;
   readonly warn: (text: string) => void;
   readonly onProblem: (problem: Problem) => void;
+}
+
+interface Run extends SaveOptions {
+  readonly policy: RetentionPolicy;
 }
 
 interface Written {
@@ -60,7 +60,7 @@ export type Saved = Written & Expired;
 
 /** Adds a generation, which is incomplete if it has problems. @throws QdfsError of the store or the target */
 export async function saveStore(options: SaveOptions): Promise<Saved> {
-  const { client, backup, lock, keepMs, warn } = options;
+  const { client, backup, lock, warn } = options;
   await client.refreshMap();
   if (!backup.isEncrypted) requirePlainAllowed(client);
   requireOutsideDataDirectory(backup.target);
@@ -69,11 +69,13 @@ export async function saveStore(options: SaveOptions): Promise<Saved> {
     const names = await backup.generationNames();
     const previous = await previousGeneration(options, names);
     await writeRescueFiles(backup.target);
-    const written = await writeUntilSettled(options, numberOf(names.at(-1) ?? "0") + 1, previous);
+    const policy = await RetentionPolicy.begin(options, previous);
+    const written = await writeUntilSettled({ ...options, policy }, numberOf(names.at(-1) ?? "0") + 1, previous);
     await commit(options, written.generation);
+    await policy.finish();
     if (written.generation.problemCount > 0) return { ...written, ...NOTHING_EXPIRED };
     try {
-      return { ...written, ...(await expire(backup, lock, written.generation, keepMs)) };
+      return { ...written, ...(await expire(backup, lock, written.generation, { keepMs: policy.retention.keepMs })) };
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
@@ -108,7 +110,7 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
  * A file that is written during the run may rely on settings that are made during the run, such as a Deny or object lock. So if a
  * bucket is new or has changed, another pass follows. It continues from the lists of the last one, as after an interruption.
  */
-async function writeUntilSettled(options: SaveOptions, number: number, previous: Generation | undefined): Promise<Written> {
+async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Written> {
   const { client, runtime, warn } = options;
   const startedAtMs = Math.floor(runtime.clock.wallMs());
   let { settings } = await readStoreSettings(client, runtime);
@@ -134,7 +136,7 @@ async function writeUntilSettled(options: SaveOptions, number: number, previous:
 
 /** Writes everything but the generation itself. */
 async function writeFiles(
-  options: SaveOptions,
+  options: Run,
   number: number,
   previous: Generation | undefined,
   settings: SavedSettings,
@@ -175,10 +177,7 @@ async function writeFiles(
     ...lists.totals,
     problemCount,
     problems,
-    pins:
-      previous === undefined
-        ? []
-        : await pinsAfter(options, previous, { loss: merge.losses.describe(), hasGap: earlier.previous.hasGap }),
+    pins: await options.policy.pinsAfter(merge.losses, earlier.previous.hasGap),
     lists: lists.references,
     packs: Array.from(lists.usedBytes, ([id, usedBytes]) => ({ id, sizeBytes: sizeOf(id), usedBytes })),
     settings,
@@ -199,24 +198,6 @@ async function reportLeftOut({ client, runtime, onProblem }: SaveOptions, bucket
     if (codeOf(error) === undefined) throw error;
     onProblem({ path: `/${bucket}/`, why: `the move from MinIO may have left objects out: ${messageOf(error)}` });
   }
-}
-
-async function pinsAfter(
-  { client, backup, accepts }: SaveOptions,
-  previous: Generation,
-  { loss, hasGap }: { loss: string | undefined; hasGap: boolean },
-): Promise<Pin[]> {
-  const isUnconfirmed = (await client.status()).raised.some(({ alarm }) => alarm.kind === "restored");
-  const isOfRestore = ({ why }: Pin): boolean => why === UNCONFIRMED_RESTORE;
-  const pins = previous.pins.filter((pin) => (isOfRestore(pin) ? isUnconfirmed : !accepts));
-  if (isUnconfirmed && !pins.some(isOfRestore)) pins.push({ generation: previous.name, why: UNCONFIRMED_RESTORE });
-  if (loss !== undefined && !accepts) pins.push({ generation: previous.name, why: loss });
-  if (hasGap && !accepts) {
-    const generation = (await backup.generationNames()).findLast((name) => name < previous.name);
-    if (generation !== undefined)
-      pins.push({ generation, why: "the next one has a damaged list, so a loss of files could not be ruled out" });
-  }
-  return pins;
 }
 
 async function commit({ backup, lock }: SaveOptions, generation: Generation): Promise<void> {

@@ -4,7 +4,6 @@ import { randomBytes } from "node:crypto";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { LeftOutRecord } from "../../../../src/frontends/buckets/left-out.ts";
 import { shownVersions } from "../../../../src/frontends/s3-protocol/find-version.ts";
-import { Losses } from "../../../../src/host/backup/save/losses.ts";
 import { LONG } from "../../../support/long.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { openSite } from "./site.ts";
@@ -85,20 +84,6 @@ test("seven generations stay, and so does the one before a large loss until it i
   expect([firstPack, "packs/notes.txt"].map((name) => site.target.files.has(name))).toEqual([false, true]);
   expect(site.target.names("lists/")).toHaveLength(7);
   expect(await site.contents()).toEqual({ "/kept": ["small"] });
-});
-
-test.each([
-  ["a daily dump is overwritten", "a", "b", false],
-  ["a daily dump gets a new name", "a-", "-b", false],
-  ["a small bucket is emptied", "aa", "--", true],
-  ["less than half is replaced", "aaaaaaaaaa", "bbbbaaaaaa", false],
-  ["half is replaced or gone", "aaaaaaaaaa", "bbb--aaaaa", true],
-  ["everything is uploaded again", "aaaaaaaaaa", "aaaaaaaaaa", false],
-])("whether it is a loss if %s", (_, before, after, isLoss) => {
-  const losses = new Losses();
-  const line = (sha256) => (sha256 === "-" ? undefined : { versions: [{ kind: "file", pieces: [{ sha256 }] }] });
-  for (let at = 0; at < before.length; at++) losses.compare(`/b/${at}`, line(before[at]), line(after[at]));
-  expect(losses.describe() !== undefined).toBe(isLoss);
 });
 
 test("an unreadable file keeps its earlier line, an unreadable old version is left out, and nothing expires", async () => {

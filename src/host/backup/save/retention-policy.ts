@@ -1,0 +1,118 @@
+/** Decides what one run must keep: the period and the pins. It also updates what the backup remembers for the next run. */
+import type { Client } from "../../../client/client.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { readTargets, recordedName } from "../../../frontends/buckets/backup-runs.ts";
+import type { Backup } from "../format/backup.ts";
+import { type Generation, numberOf, type Pin } from "../format/records.ts";
+import { type Replacement, type Retention, readRetention, writeRetention } from "../format/retention.ts";
+import type { BackupLock } from "./lock.ts";
+import { describeLosses, type Losses } from "./losses.ts";
+import { impliedPeriod } from "./period.ts";
+import { judgeLosses } from "./routine.ts";
+import { RunCounter } from "./run-counter.ts";
+
+/** The reason of the pin that `qdfs confirm-restore` ends. It is stored, so it must not change. */
+export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
+const GONE_BACK = "the whole store has gone back to an earlier state, as after a start from a copy or a snapshot";
+const NOT_COMPARED = "the next one has a damaged list, so a loss of files could not be ruled out";
+
+export interface RetentionRequest {
+  /** The target as it was typed, which is how a schedule names it. */
+  readonly typed?: string;
+  /** The period that a flag has named. It replaces the remembered one. */
+  readonly keepMs: number | undefined;
+  readonly defaultKeepMs?: number;
+  /** Continue the backup of another cluster. */
+  readonly adopts: boolean;
+  /** The losses until now were intended, so they pin no generation. */
+  readonly accepts: boolean;
+  /** The numbers of the generations whose pins end. */
+  readonly releases?: readonly number[];
+  /** The buckets, as in `/cache/`, whose losses pin nothing from now on, and those whose losses do so again. */
+  readonly exempts?: readonly string[];
+  readonly unexempts?: readonly string[];
+}
+
+interface Options extends RetentionRequest {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly backup: Backup;
+  readonly lock: BackupLock;
+  readonly warn: (text: string) => void;
+}
+
+export class RetentionPolicy {
+  readonly retention: Retention;
+  readonly #options: Options;
+  readonly #previous: Generation | undefined;
+  readonly #counter: RunCounter;
+  #replacements: Replacement[] = [];
+
+  private constructor(options: Options, previous: Generation | undefined, retention: Retention) {
+    this.retention = retention;
+    this.#options = options;
+    this.#previous = previous;
+    this.#counter = new RunCounter(options.client, options.backup.id, retention.counter);
+  }
+
+  /** Stores the period and the exemptions at once, so that they outlast an interruption. The caller must hold the lock. */
+  static async begin(options: Options, previous: Generation | undefined): Promise<RetentionPolicy> {
+    const { client, runtime, backup, typed = backup.target.address, exempts = [], unexempts = [], releases = [], warn } = options;
+    const stored = await readRetention(backup, previous);
+    const sources = {
+      defaultKeepMs: Number.MAX_SAFE_INTEGER,
+      ...options,
+      remembered: stored.keepMs,
+      target: recordedName(typed),
+      nowMs: runtime.clock.wallMs(),
+    };
+    // A new backup has nothing to lose, so the schedules of other targets do not concern it.
+    const isRelevant = ({ target }: { target: string }): boolean => previous !== undefined || target === sources.target;
+    const keepMs = options.keepMs ?? impliedPeriod({ ...sources, records: (await readTargets(client)).filter(isRelevant) });
+    const exempt = [...new Set([...stored.exempt, ...exempts])].filter((bucket) => !unexempts.includes(bucket));
+    for (const bucket of unexempts) if (!stored.exempt.includes(bucket)) warn(`${JSON.stringify(bucket)} was not exempt`);
+    for (const number of releases)
+      if (!previous?.pins.some(({ generation }) => numberOf(generation) === number)) warn(`generation ${number} was not pinned`);
+    const retention = { ...stored, keepMs, exempt };
+    await writeRetention(backup, retention);
+    return new RetentionPolicy(options, previous, retention);
+  }
+
+  /** The pins of the new generation. `hasGap` says that a list of the previous one could not be compared. */
+  async pinsAfter(losses: Losses, hasGap: boolean): Promise<Pin[]> {
+    const { client, runtime, backup, accepts, releases = [] } = this.#options;
+    const previous = this.#previous;
+    if (previous === undefined) return [];
+    const isUnconfirmed = (await client.status()).raised.some(({ alarm }) => alarm.kind === "restored");
+    const isOfRestore = ({ why }: Pin): boolean => why === UNCONFIRMED_RESTORE;
+    const isReleased = ({ generation }: Pin): boolean => accepts || releases.includes(numberOf(generation));
+    const pins = previous.pins.filter((pin) => (isOfRestore(pin) ? isUnconfirmed : !isReleased(pin)));
+    if (isUnconfirmed && !pins.some(isOfRestore)) pins.push({ generation: previous.name, why: UNCONFIRMED_RESTORE });
+    else if (!accepts && (await this.#counter.hasGoneBack())) pins.push({ generation: previous.name, why: GONE_BACK });
+
+    const watched = losses.large().filter(({ bucket }) => !this.retention.exempt.includes(bucket));
+    const now = { after: numberOf(previous.name), atMs: runtime.clock.wallMs() };
+    const { unusual, replacements } = judgeLosses(watched, this.retention.replacements, pins, now);
+    this.#replacements = replacements;
+    if (accepts) return pins;
+    if (unusual.length > 0) pins.push({ generation: previous.name, why: describeLosses(unusual) });
+    const beforeGap = hasGap ? (await backup.generationNames()).findLast((name) => name < previous.name) : undefined;
+    return beforeGap === undefined ? pins : [...pins, { generation: beforeGap, why: NOT_COMPARED }];
+  }
+
+  /** This must follow the commit of the pins, so that the run after an interrupted one finds the same reasons for them. */
+  async finish(): Promise<void> {
+    const { backup, lock, warn } = this.#options;
+    const onFailure = (error: unknown): undefined => {
+      if (codeOf(error) === undefined) throw error;
+      warn(`the next run may not notice if the store goes back to a state before this one: ${messageOf(error)}`);
+    };
+    const counter = (await this.#counter.raise().catch(onFailure)) ?? this.retention.counter;
+    const retention = { ...this.retention, counter, replacements: this.#replacements };
+    await lock
+      .confirm()
+      .then(() => writeRetention(backup, retention))
+      .catch(onFailure);
+  }
+}
