@@ -462,7 +462,7 @@ export interface OpenChunkCache extends ChunkCache {
 /** The chunk files of a DataNode, for a client on the same machine. A failure of the disk is not an error here. */
 export interface LocalChunkFiles {
   /** Writes the bytes to a new file in the DataNode's staging directory, without flushing it. Undefined: that failed. */
-  stage(bytes: Uint8Array): Promise<StagedFile | undefined>;
+  stage(bytes: Uint8Array, chunk: ChunkId): Promise<StagedFile | undefined>;
   /**
    * Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable.
    * `isUncached` means that `readCached` has just failed, so the read may bypass the page cache.

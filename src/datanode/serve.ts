@@ -121,7 +121,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key });
     undo.push(() => store.close());
     const incarnations = beginIncarnation(store, runtime.random.hex(INCARNATION_DIGITS));
-    const files = DiskChunkFiles.open(dataDir.path, key, dataDir.identity.diskId);
+    const files = DiskChunkFiles.open(dataDir.path, key, dataDir.identity.diskId, () => store.flushMs);
 
     const token = tokenIn(options.supernodes);
     const known = knownSuperNodes(store);

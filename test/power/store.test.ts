@@ -1,11 +1,12 @@
 /** The stores of the servers lose power at many moments. They keep what was acknowledged, and nothing is half written. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
+import { DiskPace } from "../../src/adapters/storage/files/disk-pace.ts";
 import type { KeyFiles } from "../../src/adapters/storage/files/key-file.ts";
 import { KEY_BYTES } from "../../src/adapters/storage/files/sealing-key.ts";
 import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catalogue-store.ts";
@@ -96,7 +97,7 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
   async function live(data: string, acknowledge: (step: number) => void): Promise<void> {
     const dataDir = openDataDir(data, "datanode", random, keyFiles);
     const store = open(dataDir);
-    const bulk = DiskChunkFiles.open(data, dataDir.key);
+    const bulk = DiskChunkFiles.open(data, dataDir.key, undefined, () => store.flushMs);
     dataDir.joinCluster("c1", 1);
     diskId = dataDir.identity.diskId;
     acknowledge(0);
@@ -160,6 +161,21 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
   }
 
   return { chance: 0.004, live, check };
+}
+
+/** The same on a disk that seems slow. Chunks are then flushed in rounds, and commits on another thread. */
+function slowNodeLife(seed: number): Life {
+  const life = nodeLife(seed);
+  const { observe } = DiskPace.prototype;
+  return {
+    ...life,
+    async live(data, acknowledge) {
+      using _ = spyOn(DiskPace.prototype, "observe").mockImplementation(function (this: DiskPace) {
+        observe.call(this, 10);
+      });
+      await life.live(data, acknowledge);
+    },
+  };
 }
 
 function newKeyFile(): KeyFiles {
@@ -254,6 +270,7 @@ function catalogueLife(seed: number): Life {
 for (const [what, life] of [
   ["a DataNode that loses power keeps what it acknowledged, and", (seed: number) => nodeLife(seed)],
   ...(LONG ? [["an encrypted DataNode that loses power", (seed: number) => nodeLife(seed, newKeyFile())] as const] : []),
+  ...(LONG ? [["a DataNode with a slow disk that loses power", slowNodeLife] as const] : []),
   ["a SuperNode that loses power keeps what it acknowledged, and", superNodeLife],
   ...(LONG ? [["a catalogue that loses power", catalogueLife] as const] : []),
 ] as const) {

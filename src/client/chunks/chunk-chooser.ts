@@ -12,6 +12,7 @@ import type { Random } from "../../core/ports.ts";
 import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import type { Comparison } from "./chunk-stores.ts";
+import { SINGLE_COPY_FACTOR } from "./transfer-limits.ts";
 
 export interface ChunkChooserParts {
   readonly random: Random;
@@ -29,7 +30,7 @@ export interface Choice {
 }
 
 /** Chunk sharing stops at this many extents. Each chunk in flight can still add two, if its comparison fails. */
-const SHARED_EXTENTS_MAX = EXTENTS_MAX - 4 * (CHUNKS_IN_FLIGHT + 2);
+const SHARED_EXTENTS_MAX = EXTENTS_MAX - 2 * (SINGLE_COPY_FACTOR * CHUNKS_IN_FLIGHT + 4);
 
 export class ChunkChooser {
   readonly #parts: ChunkChooserParts;

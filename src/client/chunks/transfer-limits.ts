@@ -12,7 +12,12 @@ import { WholeChunks } from "./whole-chunks.ts";
 /** How many full-size chunks a client sends concurrently, over all its uploads. */
 const CHUNKS_SENT_MAX = 4;
 /** A full-size chunk takes this many slots of the `sending` semaphore, and a shorter one proportionally fewer. */
-export const SLOTS_PER_CHUNK = 4;
+export const SLOTS_PER_CHUNK = 12;
+/**
+ * A client sends this many times as many chunks at once to a store with one DataNode. That makes as many transfers as with three
+ * replicas, and lets more chunks share a flush.
+ */
+export const SINGLE_COPY_FACTOR = 3;
 /** For how many large chunks the replica that serves their ranges is remembered. */
 const RANGE_REPLICAS_MAX = 4_096;
 const PARITY_KEPT_BYTES_MAX = 16 * MIB;

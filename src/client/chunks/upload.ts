@@ -30,7 +30,7 @@ import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
 import { DirectPut, shardTargetOf } from "./direct-put.ts";
 import { KeepAlive } from "./keep-alive.ts";
-import { SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
+import { SINGLE_COPY_FACTOR, SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
 export interface UploadPorts {
   readonly stores: ChunkStores;
@@ -127,7 +127,7 @@ export async function sendChunk(
   check: () => void,
 ): Promise<StoringChunk> {
   const configuration = await holder.configurationOfChunk(chunk.chunk);
-  const slots = Math.ceil((SLOTS_PER_CHUNK * chunk.bytes.length) / chunkSizeBytes);
+  const slots = Math.ceil((SLOTS_PER_CHUNK * chunk.bytes.length) / (windowFactor(holder) * chunkSizeBytes));
   const sent = () => limits.sending.give(slots);
   if (!limits.sending.take(slots)) await limits.sending.wait(slots);
   try {
@@ -145,6 +145,10 @@ export async function sendChunk(
   put.durable.then(sent, sent);
   limits.memory.lend(put);
   return put;
+}
+
+function windowFactor({ map }: MapHolder): number {
+  return map.nodes.length === 1 ? SINGLE_COPY_FACTOR : 1;
 }
 
 type Event = { readonly kind: "ended" | "failed" };
@@ -183,7 +187,9 @@ class Uploading {
     this.#owner = unfinished?.register ?? request.path;
     this.#sent = new KeepAlive(ports.stores, ports.runtime.timers, fileOf(request.path));
     this.#events = new EventQueue(ports.runtime.timers);
-    this.#buffers = Math.max(2, Math.min(CHUNKS_IN_FLIGHT + 1, Math.floor(TRANSFER_BUFFER_BYTES_MAX / chunkSizeBytes)));
+    const factor = windowFactor(ports.holder);
+    const fitting = Math.floor((factor * TRANSFER_BUFFER_BYTES_MAX) / chunkSizeBytes);
+    this.#buffers = Math.max(2, Math.min(factor * CHUNKS_IN_FLIGHT + 1, fitting));
     this.#failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });

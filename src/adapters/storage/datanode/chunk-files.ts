@@ -26,11 +26,13 @@ import type { ChunkBody, SealedBlob, StagedChunk } from "../../../core/ports.ts"
 import { RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
+import { realRuntime } from "../../runtime/runtime.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { FlushRounds } from "../files/flush-rounds.ts";
 import { InodeCounter } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
 import { prefetch } from "../files/prefetch.ts";
@@ -72,26 +74,29 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #key: SealingKey | undefined;
   readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
+  readonly #rounds: FlushRounds;
   readonly #cached = new CachedReader();
   readonly #inodes: InodeCounter;
   #serial = 0;
+  #supportsWriteOut = true;
   /** The modification time of the staged file that caused the last search for leftovers. */
   #sweptMs = 0;
 
   /**
    * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted. With a `diskId` and
-   * without a key, staged files are accepted.
+   * without a key, staged files are accepted. `flushMs` returns how long the disk needs for a flush.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
-  static open(dataDir: string, key?: SealingKey, diskId?: string): DiskChunkFiles {
+  static open(dataDir: string, key?: SealingKey, diskId?: string, flushMs: () => number = () => 0): DiskChunkFiles {
     try {
-      return new DiskChunkFiles(dataDir, key, diskId);
+      return new DiskChunkFiles(dataDir, key, diskId, flushMs);
     } catch (error) {
       throw fileFailure(error, dataDir);
     }
   }
 
-  private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined) {
+  private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined, flushMs: () => number) {
+    this.#rounds = new FlushRounds(realRuntime(), flushMs);
     this.#dataDir = dataDir;
     this.#key = key;
     this.#sealedRanges = key && new SealedRanges(key);
@@ -114,7 +119,7 @@ export class DiskChunkFiles implements ChunkFiles {
     try {
       const { staged } = body;
       const file = staged
-        ? this.#takeStaged(staged, incoming)
+        ? await this.#takeStaged(staged, incoming)
         : await NewFile.create(incoming, { isSparse: hasZerosIndex(chunk) });
       try {
         const sizeBytes = staged
@@ -132,10 +137,11 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   /** Moves a staged file to `incoming`, where its gateway cannot remove it any more. @throws QdfsError NOT_FOUND */
-  #takeStaged({ name }: StagedChunk, incoming: string): NewFile {
+  async #takeStaged({ name }: StagedChunk, incoming: string): Promise<NewFile> {
     if (this.#staging === undefined) throw new QdfsError("NOT_FOUND", "this DataNode has no staging directory");
     try {
-      renameSync(join(this.#staging, name), incoming);
+      // A rename can wait for the file system's journal. On a fast disk, that takes less time than a switch of threads.
+      await (this.#rounds.isDiskSlow ? rename : renameSync)(join(this.#staging, name), incoming);
     } catch (error) {
       throw systemCode(error) === "ENOENT" ? new QdfsError("NOT_FOUND", `there is no staged file ${name}`) : error;
     }
@@ -287,20 +293,36 @@ export class DiskChunkFiles implements ChunkFiles {
    * journal covers bytes and name; flushing first would cost a second one. If there is a row, it must never point to unflushed
    * bytes after a crash, so we flush first.
    *
+   * File and directory are flushed at the same time only if the bytes have been written out. Otherwise the commit for the name
+   * would begin too early to cover them.
+   *
    * If there was an earlier copy and the flush fails, the file stays: chunks never change, so it is just as good.
    */
   async #publish(file: NewFile, incoming: string, path: string, indexed: boolean): Promise<void> {
     const replaces = existsSync(path);
     const flushesFirst = indexed || replaces;
-    if (flushesFirst) await file.flush();
+    const isWrittenOut = await this.#writeOut(file);
+    if (flushesFirst) await this.#rounds.run(file.sizeBytes, () => file.flush());
     await rename(incoming, path);
     try {
-      if (!flushesFirst) await file.flush();
-      await this.#directories.durable(join(path, ".."));
+      const flushName = (): Promise<void> => this.#directories.durable(join(path, ".."));
+      if (flushesFirst) await flushName();
+      else
+        await this.#rounds.run(file.sizeBytes, () =>
+          isWrittenOut ? both(file.flush(), flushName()) : file.flush().then(flushName),
+        );
     } catch (error) {
       if (!replaces) await rm(path, { force: true });
       throw error;
     }
+  }
+
+  /** Prepares a file for a shared flush. Returns whether its bytes have been written out. */
+  async #writeOut(file: NewFile): Promise<boolean> {
+    if (!this.#rounds.isDiskSlow || !this.#supportsWriteOut) return false;
+    const isDone = await file.writeOut();
+    if (isDone === false) this.#supportsWriteOut = false;
+    return isDone === true;
   }
 
   async #unlessMissing(chunk: ChunkId, act: (path: string) => Promise<void>): Promise<void> {
@@ -311,6 +333,11 @@ export class DiskChunkFiles implements ChunkFiles {
       if (systemCode(error) !== "ENOENT") throw fileFailure(error, path);
     }
   }
+}
+
+/** Waits for both flushes even if one fails, because their files must stay open until then. */
+async function both(first: Promise<void>, second: Promise<void>): Promise<void> {
+  for (const result of await Promise.allSettled([first, second])) if (result.status === "rejected") throw result.reason;
 }
 
 /** Runs `read` on a file. Returns undefined if it does not exist. A failed system call is never reported as damage. */

@@ -17,11 +17,14 @@ import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { chunkPath, stagingDirectory } from "./chunk-files.ts";
+import { ChunkOrder } from "./chunk-order.ts";
 
 /** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
 const cached = new CachedReader();
 /** The chunks that were recently read past the page cache. */
 const readOnce = new BoundedCache<ChunkId, null>(16_384);
+const readOrder = new ChunkOrder();
+const writeOrder = new ChunkOrder();
 
 /**
  * Filling the page cache costs several times as much CPU time as the read, and most downloads and checks of backups are not
@@ -44,10 +47,11 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
     return undefined;
   };
   return {
-    stage: (bytes) => stage(staging, bytes).catch(failed),
+    stage: (bytes, chunk) => writeOrder.run(chunk, bytes.length, () => stage(staging, bytes)).catch(failed),
     read: async (chunk, target, start = 0, isUncached = false) => {
       const isDirect = isUncached && cached.isSupported && isFirstRead(chunk);
-      return (await readFileRange(chunkPath(dataDir, chunk), start, target, isDirect).catch(failed)) ?? false;
+      const read = (): Promise<boolean> => readFileRange(chunkPath(dataDir, chunk), start, target, isDirect);
+      return (await (isDirect ? readOrder.run(chunk, target.length, read) : read()).catch(failed)) ?? false;
     },
     readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
   };

@@ -59,8 +59,10 @@ export interface NodeStoreOptions {
   readonly nowMs?: DatabaseOptions["nowMs"];
 }
 
-/** Up to this many accepts, a commit is flushed on this thread. Using another thread would cost more than the flush. */
+/** Up to this many accepts, a commit to a fast disk is flushed on this thread. Another thread would cost more than the flush. */
 const FLUSH_HERE_ACCEPTS = 2;
+/** A disk counts as fast while a flush takes less than this. All other requests wait for a flush on this thread. */
+const FLUSH_HERE_MS = 1;
 
 /** The free pages that a database keeps for new rows, so that it does not shrink and grow all the time. */
 const SLACK_BYTES = 32 * MIB;
@@ -250,7 +252,8 @@ export class SqliteNodeStore implements NodeStore {
     this.#foldStep(writes.accepts.length);
     const commit = this.#database.withReserve(() => this.#write(writes));
     const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
-    if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0) this.#database.syncNow();
+    const isSmall = writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0;
+    if (isSmall && this.flushMs < FLUSH_HERE_MS) this.#database.syncNow();
     else await this.#database.sync();
     this.#checkpointIfDue();
     commit.before.clear();
@@ -314,6 +317,11 @@ export class SqliteNodeStore implements NodeStore {
 
   get flushTimes(): Histogram {
     return this.#database.flushTimes;
+  }
+
+  /** How long the disk currently needs for a flush. */
+  get flushMs(): number {
+    return this.#database.flushPace.shortestMs;
   }
 
   get sequence(): number {

@@ -6,6 +6,7 @@ import { closeSync, constants, openSync } from "node:fs";
 import { systemCode } from "./file-failure.ts";
 
 const RWF_NOWAIT = 8;
+const [PROT_NONE, MAP_SHARED, MAP_FAILED] = [0, 1, -1n];
 /** A read at this offset needs no page, so it fails only if the kernel or the file system does not support RWF_NOWAIT. */
 const BEYOND_ANY_FILE = 2 ** 40;
 
@@ -29,10 +30,38 @@ export function loadReadNoWait(): ReadNoWait | undefined {
   }
 }
 
+/** Whether the bytes from `start` up to `end` are in the page cache. */
+type IsResident = (file: number, start: number, end: number) => boolean;
+
+/**
+ * RWF_NOWAIT alone requests missing pages from the disk, which costs a seek, and blocks while the disk's queue is full. Call this
+ * function only if `loadReadNoWait` has succeeded.
+ */
+export function loadIsResident(): IsResident {
+  const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
+  const libc = dlopen("libc.so.6", {
+    getpagesize: { returns: "i32" },
+    mmap: { args: ["i64", "u64", "i32", "i32", "i32", "i64"], returns: "i64" },
+    mincore: { args: ["i64", "u64", "ptr"], returns: "i32" },
+    munmap: { args: ["i64", "u64"], returns: "i32" },
+  }).symbols;
+  const pageBytes = libc.getpagesize();
+  return (file, start, end) => {
+    const first = start - (start % pageBytes);
+    const pages = new Uint8Array(Math.ceil((end - first) / pageBytes));
+    const mapping = libc.mmap(0, end - first, PROT_NONE, MAP_SHARED, file, first);
+    if (mapping === MAP_FAILED) return false;
+    const isKnown = libc.mincore(mapping, end - first, pages) === 0;
+    libc.munmap(mapping, end - first);
+    return isKnown && !pages.includes(0);
+  };
+}
+
 /** Reads files of one file system. */
 export class CachedReader {
   /** Undefined: such reads are not supported here. */
   #read: ReadNoWait | "not loaded" | undefined = "not loaded";
+  #isResident: IsResident | undefined;
 
   /** It turns false at the first read on a system that cannot tell what is cached. */
   get isSupported(): boolean {
@@ -49,7 +78,10 @@ export class CachedReader {
     try {
       const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
       try {
-        const readBytes = this.#read(file, target, start);
+        // A single byte is a probe for the bytes around it. It must not move the disk's head away from a sequential read.
+        this.#isResident ??= loadIsResident();
+        const isMissing = target.length === 1 && !this.#isResident(file, start, start + 1);
+        const readBytes = isMissing ? -1 : this.#read(file, target, start);
         if (readBytes < 0 && this.#read(file, target, BEYOND_ANY_FILE) < 0) this.#read = undefined;
         return readBytes === target.length;
       } finally {

@@ -3,7 +3,7 @@
  * alignment of the memory allow it. A cached copy would be flushed at once and rarely read soon. It would also cost more CPU time
  * than everything else about a chunk, and evict the pages of the registers.
  */
-import { closeSync, constants, fdatasync, fstatSync, ftruncate, open, openSync, write } from "node:fs";
+import { closeSync, constants, fstatSync, fsync, ftruncate, open, openSync, read, write } from "node:fs";
 import { promisify } from "node:util";
 import { systemCode } from "./file-failure.ts";
 
@@ -17,7 +17,15 @@ const ZEROS = Buffer.alloc(16 * BLOCK_BYTES);
 const openInPool = promisify(open);
 const writeInPool = promisify(write);
 const resizeInPool = promisify(ftruncate);
-const flushInPool = promisify(fdatasync);
+const readInPool = promisify(read);
+// A new file's metadata must be flushed in any case. With fsync, files that were renamed together wait for the same commit of
+// ext4's journal. With fdatasync, each would flush the disk's cache by itself if its bytes were in an earlier commit.
+const flushInPool = promisify(fsync);
+
+/** `writeOut` covers this much of a file's end. That is a whole chunk of the default size. */
+const WRITE_OUT_BYTES_MAX = 2 ** 22;
+/** All calls of `writeOut` share this buffer, because nobody looks at its bytes. */
+let scratch: Uint8Array | undefined;
 
 export class NewFile {
   readonly #path: string;
@@ -70,6 +78,33 @@ export class NewFile {
       written += bytesWritten;
     }
     this.#sizeBytes += written;
+  }
+
+  /**
+   * Sends cached bytes to the disk without flushing its cache, so that a later `flush` can share its commit with other files.
+   * This makes nothing durable. It returns false if the file system does not support it, and undefined if the file is too small
+   * or sparse. Call it before the file is renamed.
+   *
+   * The thread pool has no `sync_file_range`. A misaligned direct read has the same effect on Linux, which writes the range out
+   * before it refuses the read.
+   * @throws what `read` throws: EIO …
+   */
+  async writeOut(): Promise<boolean | undefined> {
+    if (this.#isSparse || this.#sizeBytes < BLOCK_BYTES) return undefined;
+    if (!constants.O_DIRECT) return false;
+    scratch ??= new Uint8Array(WRITE_OUT_BYTES_MAX);
+    const start = wholeBlocks(Math.max(0, this.#sizeBytes - scratch.length + BLOCK_BYTES - 1)) + 1;
+    let direct: number | undefined;
+    try {
+      direct = openSync(this.#path, constants.O_RDONLY | constants.O_DIRECT);
+      await readInPool(direct, scratch, 0, scratch.length, start);
+      return false;
+    } catch (error) {
+      if (systemCode(error) === "EINVAL") return direct !== undefined;
+      throw error;
+    } finally {
+      if (direct !== undefined) closeSync(direct);
+    }
   }
 
   /** When it resolves, the bytes and the metadata to find them are on stable storage. The file's name is not. */

@@ -1,27 +1,22 @@
 /**
  * Reads a file only if the kernel has its path and its bytes in memory. Unlike cached-read.ts, it looks nothing up on the disk,
- * starts no read there and does not update the access time. So a process that must outlive a hung disk can call it in its main
+ * never starts a read there and does not update the access time. So a process that must outlive a hung disk can call it in its main
  * thread. Only the file's owner can read in this way.
  */
 import { closeSync, constants } from "node:fs";
 import type { ReadResident } from "../../../core/ports.ts";
-import { loadReadNoWait } from "./cached-read.ts";
+import { loadIsResident, loadReadNoWait } from "./cached-read.ts";
 
 const SYS_OPENAT2 = 437;
 const AT_FDCWD = -100;
 const O_CLOEXEC = 0x80000;
 const RESOLVE_CACHED = 0x20n;
-const [PROT_NONE, MAP_SHARED, MAP_FAILED] = [0, 1, -1n];
 
 function loadLibc() {
   try {
     const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
     return dlopen("libc.so.6", {
       syscall: { args: ["i64", "i64", "ptr", "ptr", "u64"], returns: "i32" },
-      getpagesize: { returns: "i32" },
-      mmap: { args: ["i64", "u64", "i32", "i32", "i32", "i64"], returns: "i64" },
-      mincore: { args: ["i64", "u64", "ptr"], returns: "i32" },
-      munmap: { args: ["i64", "u64"], returns: "i32" },
     }).symbols;
   } catch {
     return undefined; // another C library
@@ -37,21 +32,11 @@ export function residentReader(): ReadResident | undefined {
     const how = BigUint64Array.of(BigInt(constants.O_RDONLY | constants.O_NONBLOCK | O_CLOEXEC | flags), 0n, RESOLVE_CACHED);
     return libc.syscall(SYS_OPENAT2, AT_FDCWD, Buffer.from(`${path}\0`), how, how.byteLength);
   };
+  const isResident = loadIsResident();
   const root = open("/", 0);
   if (root < 0) return undefined;
   closeSync(root);
 
-  const pageBytes = libc.getpagesize();
-  // RWF_NOWAIT alone would request missing pages from the disk, which blocks while the disk's queue is full.
-  const isResident = (file: number, start: number, end: number): boolean => {
-    const first = start - (start % pageBytes);
-    const pages = new Uint8Array(Math.ceil((end - first) / pageBytes));
-    const mapping = libc.mmap(0, end - first, PROT_NONE, MAP_SHARED, file, first);
-    if (mapping === MAP_FAILED) return false;
-    const isKnown = libc.mincore(mapping, end - first, pages) === 0;
-    libc.munmap(mapping, end - first);
-    return isKnown && !pages.includes(0);
-  };
   return (path, start, target) => {
     const file = target.length === 0 ? -1 : open(path, constants.O_NOATIME);
     if (file < 0) return false;

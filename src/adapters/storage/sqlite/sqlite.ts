@@ -15,6 +15,7 @@ import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
+import { DiskPace } from "../files/disk-pace.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
@@ -142,6 +143,7 @@ export class Database {
   readonly pageBytes: number;
   /** How long `sync` and `syncNow` took, in ms. */
   readonly flushTimes = new Histogram();
+  readonly flushPace = new DiskPace();
   readonly #directory: string;
   readonly #driver: Connection;
   readonly #begin: Statement<[]>;
@@ -313,7 +315,13 @@ export class Database {
   async sync(): Promise<void> {
     const startMs = performance.now();
     await this.#flush(this.#openLog());
-    this.flushTimes.observe(performance.now() - startMs);
+    this.#flushed(startMs);
+  }
+
+  #flushed(startMs: number): void {
+    const tookMs = performance.now() - startMs;
+    this.flushTimes.observe(tookMs);
+    this.flushPace.observe(tookMs);
   }
 
   #flush(file: number): Promise<void> {
@@ -330,7 +338,7 @@ export class Database {
     const startMs = performance.now();
     try {
       fdatasyncSync(this.#openLog());
-      this.flushTimes.observe(performance.now() - startMs);
+      this.#flushed(startMs);
     } catch (error) {
       throw new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`);
     }

@@ -42,7 +42,7 @@ export class LocalChunkConnections extends HttpConnections {
     try {
       // The DataNode stores chunks of zeros as sparse files.
       const mayStage = this.#isAccepting && request.body.length >= LOCAL_BYTES_MIN && !hasZerosIndex(chunk);
-      const staged = mayStage ? await putStaged(files, request, request.body, send, signal) : undefined;
+      const staged = mayStage ? await putStaged(files, chunk, request, request.body, send, signal) : undefined;
       if (staged?.status === 200) return staged;
       if (mayStage) this.#isAccepting = false;
       const reply = await send(request);
@@ -58,13 +58,14 @@ export class LocalChunkConnections extends HttpConnections {
 /** Writes the bytes to a file, and sends its name in their place. Undefined: the file could not be written. */
 async function putStaged(
   files: LocalChunkFiles,
+  chunk: ChunkId,
   { target, headers }: HttpRequest,
   bytes: Uint8Array,
   send: Send,
   signal: AbortSignal,
 ): Promise<HttpReply | undefined> {
   signal.throwIfAborted();
-  const file = await unlessAborted(files.stage(bytes), signal, (late) => late?.release());
+  const file = await unlessAborted(files.stage(bytes, chunk), signal, (late) => late?.release());
   if (file === undefined) return undefined;
   try {
     // The checksum is computed after the write. So the DataNode notices if the buffer has changed, as it does with a body.

@@ -135,8 +135,8 @@ test.each([
 ])("if a staged file is %s, the bytes are sent instead", async (_, damage) => {
   let staging = "";
   using node = await started((real) => ({
-    stage: async (bytes) => {
-      const file = await real.stage(bytes);
+    stage: async (bytes, chunk) => {
+      const file = await real.stage(bytes, chunk);
       damage(join(staging, file?.name ?? ""));
       return file;
     },
@@ -169,8 +169,8 @@ test("bytes that do not match their checksum are not stored", async () => {
 test("a put can be cancelled while the disk hangs, and its file is removed later", async () => {
   const [written, disk] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   using node = await started((real) => ({
-    stage: async (bytes) => {
-      const file = await real.stage(bytes);
+    stage: async (bytes, chunk) => {
+      const file = await real.stage(bytes, chunk);
       written.resolve();
       await disk.promise;
       return file;
