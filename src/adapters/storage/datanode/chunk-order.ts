@@ -9,7 +9,7 @@ import { DiskPace } from "../files/disk-pace.ts";
 
 /** No single hard disk transfers a MiB in less time. */
 const HARD_DISK_MS_PER_MIB = 3;
-/** After this many chunks in a row, the oldest request goes first, so that a reader of another part of the file does not starve. */
+/** After this many chunks in a row, the oldest request goes first, so that no reader of another part starves. */
 const RUN_CHUNKS = 8;
 
 export class ChunkOrder {

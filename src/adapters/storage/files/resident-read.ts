@@ -1,6 +1,6 @@
 /**
  * Reads a file only if the kernel has its path and its bytes in memory. Unlike cached-read.ts, it looks nothing up on the disk,
- * never starts a read there and does not update the access time. So a process that must outlive a hung disk can call it in its main
+ * starts no read there and does not update the access time. So a process that must outlive a hung disk can call it in its main
  * thread. Only the file's owner can read in this way.
  */
 import { closeSync, constants } from "node:fs";
