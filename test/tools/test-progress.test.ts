@@ -31,3 +31,10 @@ test.each([{}, { GITHUB_ACTIONS: "true" }, { FORCE_COLOR: "1" }])(
       expect(report).toContain(kept);
   },
 );
+
+test("the log of a file's servers is shown only if one of its tests fails", () => {
+  const logged = (text) => `2030-01-01T00:00:00.000Z warn  ${text}`;
+  const lines = ["a.test.ts:", logged("cause"), "b.test.ts:", logged("noise"), "(pass) b", "a.test.ts:", "(fail) a"];
+  const progress = new TestProgress();
+  expect(lines.map((line) => progress.textFor(line, 0)).join("")).toBe(`\na.test.ts:\n${logged("cause")}\n(fail) a\n`);
+});
