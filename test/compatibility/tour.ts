@@ -84,7 +84,7 @@ export class Tour {
     const lines = ["--init --to", "--to", "--list", "--verify", "--keep 90d --expire"].map((flags) => `backup ${flags} TARGET`);
     for (const shown of [...lines, "restore-backup --from TARGET /tree --into /recovered"])
       await this.run(shown.replace("TARGET", join(outside.path, "saved")), { shown, env });
-    await this.#all("backup --list ~/missing; restore-backup --activate; confirm-restore");
+    await this.#all("backup --to ~/missing; backup --list ~/missing; restore-backup --activate; confirm-restore");
   }
 
   /** `env` has the key for the S3 service at `endpoint`, which has the bucket `tree`. */
