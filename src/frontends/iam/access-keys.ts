@@ -10,6 +10,7 @@ import type { Client } from "../../client/client.ts";
 import { dayKeyOf } from "../../core/access/s3-keys.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { isUsersAccount } from "../../core/cluster/accounts.ts";
+import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Cancel, Clock, Timers } from "../../core/ports.ts";
 import type { SigningKey } from "../../core/wire/messages.ts";
 import type { Secret } from "../s3-protocol/secrets.ts";
@@ -105,6 +106,19 @@ export class AccessKeys {
       this.#refreshing = undefined;
     });
     await this.#refreshing;
+  }
+
+  /**
+   * Reads the keys now if the last attempt has failed. Call it before you tell somebody that a key does not exist.
+   * @throws QdfsError if they still cannot be read
+   */
+  async requireCurrent(): Promise<void> {
+    await this.refresh();
+    if (this.#lastRead === "done") return;
+    const before = this.#keys;
+    const keys = await this.#read(OPERATION_BUDGET_MS);
+    // A read that has ended meanwhile may be the newer one.
+    if (this.#keys === before) this.#adopt(keys);
   }
 
   /** Whether the cluster refuses the gateway's own token. It asks now, unless the last attempt has recently failed. */

@@ -72,6 +72,11 @@ export class Owners {
     return isAuthor(author, key, key.rights?.policies === true) ? key : undefined;
   }
 
+  /** See AccessKeys.requireCurrent. */
+  async requireCurrentKeys(): Promise<void> {
+    await this.#keys.requireCurrent();
+  }
+
   /** Whether `name` is a known access key, or the name of an account that has one. */
   hasKeyNamed(name: string): boolean {
     return this.#keys.hasKeyNamed(name);

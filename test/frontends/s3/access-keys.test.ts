@@ -38,3 +38,16 @@ test("are read every second if there are requests, every hour if not, and kept w
   runtime.advance(10 * 3_600_000);
   expect(reads).toBe(2);
 });
+
+test("after a failed read, a key is only said to be missing once the keys have been read", async () => {
+  let isReachable = false;
+  const read = async () => {
+    if (!isReachable) throw new QdfsError("CLUSTER_UNREACHABLE", "too slow");
+    return new Map([["NEW", { accessKey: "NEW", name: "writer", owner: "writer", secret: "" }]]);
+  };
+  const keys = new AccessKeys(read, new Map(), { monotonicMs: () => 0 });
+  await expect(keys.requireCurrent()).rejects.toThrow("too slow");
+  isReachable = true;
+  await keys.requireCurrent();
+  expect(keys.hasKeyNamed("writer")).toBe(true);
+});

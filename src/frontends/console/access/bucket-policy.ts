@@ -68,6 +68,7 @@ export async function putBucketPolicy(first: ConsoleRequest, name: string): Prom
   const keys = authority === undefined ? await new S3Keys(client, runtime).list() : [];
   const known = {
     hasKeyNamed: (one: string) => authority?.owners.hasKeyNamed(one) ?? keys.some((key) => key.accessKey === one),
+    requireCurrentKeys: async () => await authority?.owners.requireCurrentKeys(),
     users: async () => (authority === undefined ? await readUsers(client, runtime) : (await authority.callers.users()).users),
   };
   return await replace(request, name, await atField("text", checkedPolicy(text, name, known)), await seenPolicy(request, name));

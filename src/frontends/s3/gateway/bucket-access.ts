@@ -42,7 +42,11 @@ export async function putBucketPolicy(call: Call): Promise<S3Response> {
   // A user may have held back the body until it lost its rights.
   if (call.signer?.caller.kind === "user") await (await call.currentAuthorizer()).permit();
   if (!isUtf8(bytes)) throw new S3Error("MalformedPolicy", "The policy is not UTF-8.");
-  const known = { hasKeyNamed: (name: string) => owners.hasKeyNamed(name), users: async () => (await callers.users()).users };
+  const known = {
+    hasKeyNamed: (name: string) => owners.hasKeyNamed(name),
+    requireCurrentKeys: () => owners.requireCurrentKeys(),
+    users: async () => (await callers.users()).users,
+  };
   const text = new TextDecoder().decode(bytes);
   const policy = await checkedPolicy(text, call.request.bucket, known);
   if (call.record !== undefined) call.record.value = text;
@@ -52,6 +56,7 @@ export async function putBucketPolicy(call: Call): Promise<S3Response> {
 /** The names that a policy may use as principals. */
 interface KnownPrincipals {
   hasKeyNamed(name: string): boolean;
+  requireCurrentKeys(): Promise<void>;
   users(): Promise<Users>;
 }
 
@@ -62,7 +67,9 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
   const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !known.hasKeyNamed(name));
   const all = others.length === 0 ? NO_USERS : await known.users();
-  const unknown = others.find((name) => !all.users.has(name) && !isSubjectOf(all, name));
+  const missing = others.filter((name) => !all.users.has(name) && !isSubjectOf(all, name));
+  if (missing.length > 0) await known.requireCurrentKeys();
+  const unknown = missing.find((name) => !known.hasKeyNamed(name));
   if (unknown?.includes("=")) {
     const form = "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}. ${form}.`);
