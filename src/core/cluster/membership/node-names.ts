@@ -26,9 +26,10 @@ export function parseNodeSelector(text: string): NodeSelector {
     };
   const address = text.replace(/^(?:https?|grpc):\/\/([^/]*)\/?$/i, "$1");
   if (!isAddress(address))
-    throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is neither the name nor the address of a DataNode`, {
-      hint: "write dn-2 or 127.0.0.1:5001, for example; `qdfs nodes` lists both",
-    });
+    throw new QdfsError(
+      "BAD_USAGE",
+      `${JSON.stringify(text)} is neither the name nor the address of a DataNode, such as dn-2 or 127.0.0.1:5001`,
+    );
   return (map) => onlyOne(map, nodesAt(map, address), address);
 }
 
