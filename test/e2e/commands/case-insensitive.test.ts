@@ -1,4 +1,4 @@
-/** `sync` and `get` on a disk that ignores case. rclone makes one, with FUSE. */
+/** `sync`, `get` and `backup` on a disk that ignores case. rclone makes one, with FUSE. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -39,6 +39,13 @@ afterAll(async () => {
 
 const namesIn = (name: string) => readdirSync(join(disk, name), { recursive: true }).sort();
 const listed = async (directory: string) => (await cluster.ok(["ls", "-r", directory])).stdout.toString().trim().split("\n");
+
+test.if(runs)("a backup works in an rclone mount, which takes only sequential writes", async () => {
+  await putText(cluster, "/saved/large", "x".repeat(3_000_000));
+  const target = join(disk, "backup");
+  for (const flags of [["--init", "--plain"], []]) await cluster.ok(["backup", "--to", target, ...flags]);
+  expect(await cluster.rows(["backup", "--verify", target])).toMatchObject([{ generations: 2, damaged: [] }]);
+});
 
 test.if(runs)("a name that has changed only in case is renamed on the disk, and nothing else is deleted for it", async () => {
   for (const name of ["notes", "photos/a", "gone"]) await putText(cluster, `/down/${name}`, name);

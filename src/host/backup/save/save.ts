@@ -6,13 +6,14 @@ import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
+import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
-import { GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
+import { DAMAGED, GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
@@ -26,14 +27,16 @@ import { PackWriter } from "./pack-writer.ts";
 import { writeRescueFiles } from "./rescue-files.ts";
 import { RetentionPolicy, type RetentionRequest } from "./retention-policy.ts";
 import { SavedPieces } from "./saved-pieces.ts";
+import { requireSavableSize, sizeFindings } from "./size-limit.ts";
 import { epochOf, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
+import { KEEPS_VERSIONS, surveyTarget } from "./survey.ts";
 
 export { UNCONFIRMED_RESTORE } from "./retention-policy.ts";
 
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
-const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0 };
+const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0, retainedBytes: 0 };
 
 export interface SaveOptions extends RetentionRequest {
   readonly client: Client;
@@ -56,7 +59,11 @@ interface Written {
   readonly addedBytes: number;
 }
 
-export type Saved = Written & Expired;
+export interface Saved extends Written, Expired {
+  readonly backupId: string;
+  /** What `doctor` reports until the next run. */
+  readonly findings: readonly BackupFinding[];
+}
 
 /** Adds a generation, which is incomplete if it has problems. @throws QdfsError of the store or the target */
 export async function saveStore(options: SaveOptions): Promise<Saved> {
@@ -68,20 +75,23 @@ export async function saveStore(options: SaveOptions): Promise<Saved> {
     await requireOutsideStore(client, backup.target, lock);
     const names = await backup.generationNames();
     const previous = await previousGeneration(options, names);
-    await writeRescueFiles(backup.target);
     const policy = await RetentionPolicy.begin(options, previous);
     const written = await writeUntilSettled({ ...options, policy }, numberOf(names.at(-1) ?? "0") + 1, previous);
     await commit(options, written.generation);
     await policy.finish();
-    if (written.generation.problemCount > 0) return { ...written, ...NOTHING_EXPIRED };
+    const findings = [...sizeFindings(written.generation)];
+    let expired = NOTHING_EXPIRED;
     try {
-      return { ...written, ...(await expire(backup, lock, written.generation, { keepMs: policy.retention.keepMs })) };
+      if (written.generation.problemCount === 0)
+        expired = await expire(backup, lock, written.generation, { keepMs: policy.retention.keepMs });
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
-      warn(`old generations could not be deleted: ${messageOf(error)}${advice}`);
-      return { ...written, ...NOTHING_EXPIRED };
+      findings.push({ kind: "backup-expiry-failed", what: `old generations could not be deleted: ${messageOf(error)}${advice}` });
     }
+    findings.push(...(await surveyTarget(backup)));
+    for (const finding of findings) if (finding !== KEEPS_VERSIONS || previous === undefined) warn(finding.what);
+    return { ...written, ...expired, backupId: backup.id, findings };
   });
 }
 
@@ -151,7 +161,9 @@ async function writeFiles(
     options.onProblem(problem);
   };
   await forEachConcurrently(settings.buckets, 4, (bucket) => reportLeftOut({ ...options, onProblem }, bucket.name));
-  progress.expect((await client.usage("/")).sizeBytes);
+  const usage = await client.usage("/");
+  requireSavableSize(usage.sizeBytes);
+  progress.expect(usage.sizeBytes);
 
   const stored = await readStoredPacks(backup.target, previous);
   if (stored.brokenCount > 0)
@@ -164,6 +176,7 @@ async function writeFiles(
   };
   const merge = new Merge({ client, lock, stored, packs, lists, progress, onProblem, ...earlier });
   await merge.run(listStore(client, runtime, settings.buckets));
+  if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)
     throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");
 
@@ -200,7 +213,7 @@ async function reportLeftOut({ client, runtime, onProblem }: SaveOptions, bucket
   }
 }
 
-async function commit({ backup, lock }: SaveOptions, generation: Generation): Promise<void> {
+async function commit({ backup, lock, warn }: SaveOptions, generation: Generation): Promise<void> {
   const { target } = backup;
   const folder = `${LISTS}${generation.name}/`;
   const [packSizes, listSizes] = [await sizesIn(target, PACKS), await sizesIn(target, folder)];
@@ -209,6 +222,7 @@ async function commit({ backup, lock }: SaveOptions, generation: Generation): Pr
     generation.packs.every(({ id, sizeBytes }) => packSizes.get(id) === sizeBytes) &&
     generation.lists.every(({ name, sizeBytes }) => listSizes.get(name.slice(folder.length)) === sizeBytes);
   if (!isIntact) throw new QdfsError("CORRUPT", `${target.address} has lost or cut a file during the backup; run it again`);
+  await writeRescueFiles(backup, warn);
   try {
     await backup.writeText(GENERATIONS + generation.name, Buffer.from(JSON.stringify(generation)));
     await lock.confirm();

@@ -1,0 +1,80 @@
+/**
+ * Checks the target after each run, for `doctor`: whether all generations still have their files, and what the service does with
+ * them. It reads no content. Every run looks afresh, so a finding lasts exactly as long as its cause.
+ */
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { formatMany } from "../../../core/base/units.ts";
+import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
+import type { Backup } from "../format/backup.ts";
+import { DAMAGED, LISTS, numberOf, PACKS } from "../format/records.ts";
+import { ArchivedFile, type TargetFile } from "../target/target.ts";
+import { probeArchive } from "./archived.ts";
+
+const NUMBERS_SHOWN = 10;
+
+export const KEEPS_VERSIONS: BackupFinding = {
+  kind: "backup-versioned",
+  what: "the bucket keeps old versions, so expired generations take space until a lifecycle rule deletes noncurrent versions",
+};
+const DELETES_BY_AGE: BackupFinding = {
+  kind: "backup-lifecycle",
+  what: "a lifecycle rule of the bucket deletes objects by age, although new generations need old objects. Remove that rule",
+};
+
+/** A failure of the target is a finding, too, because the new generation is already complete. */
+export async function surveyTarget(backup: Backup): Promise<readonly BackupFinding[]> {
+  const { target } = backup;
+  const findings: BackupFinding[] = [];
+  try {
+    const rules = await target.rules?.();
+    if (rules?.keepsVersions) findings.push(KEEPS_VERSIONS);
+    if (rules?.deletesByAge) findings.push(DELETES_BY_AGE);
+    const files = new Map<string, TargetFile>();
+    for (const folder of [PACKS, LISTS, DAMAGED]) for await (const file of target.list(folder)) files.set(file.name, file);
+    findings.push(...(await damageFindings(backup, files)));
+    const refusal = await probeArchive(target, files.values());
+    if (refusal !== undefined) findings.push(refusalFinding(refusal));
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    findings.push(refusalFinding(error));
+  }
+  return findings;
+}
+
+function refusalFinding(error: unknown): BackupFinding {
+  return error instanceof ArchivedFile
+    ? { kind: "backup-archived", what: `a restore would fail: ${error.message}; ${error.details.hint}` }
+    : { kind: "backup-unchecked", what: `the earlier generations could not be checked: ${messageOf(error)}` };
+}
+
+async function damageFindings(backup: Backup, files: ReadonlyMap<string, TargetFile>): Promise<readonly BackupFinding[]> {
+  const numbers: number[] = [];
+  let example: string | undefined;
+  for (const name of await backup.generationNames()) {
+    const damage = await firstDamage(backup, name, files).catch((error: unknown) => {
+      if (codeOf(error) !== "CORRUPT") throw error;
+      return messageOf(error);
+    });
+    if (damage !== undefined) numbers.push(numberOf(name));
+    example ??= damage;
+  }
+  if (example === undefined) return [];
+  const shown = (numbers.length > NUMBERS_SHOWN ? "…, " : "") + numbers.slice(-NUMBERS_SHOWN).join(", ");
+  return [
+    { kind: "backup-damaged", what: `there is damage in ${formatMany(numbers.length, "generation")} (${shown}): ${example}` },
+  ];
+}
+
+/** @throws QdfsError CORRUPT */
+async function firstDamage(
+  backup: Backup,
+  generation: string,
+  files: ReadonlyMap<string, TargetFile>,
+): Promise<string | undefined> {
+  const { packs, lists } = await backup.readGeneration(generation);
+  for (const { name, sizeBytes } of [...lists, ...packs.map(({ id, sizeBytes }) => ({ name: PACKS + id, sizeBytes }))])
+    if (files.get(name)?.sizeBytes !== sizeBytes) return `${name} ${files.has(name) ? "has the wrong size" : "is missing"}`;
+  if (files.has(DAMAGED + generation)) for (const { name, sha256 } of lists) await backup.readText(name, sha256);
+  const marked = packs.find(({ id }) => files.has(DAMAGED + id));
+  return marked && `${PACKS}${marked.id} is damaged`;
+}

@@ -1,0 +1,71 @@
+/** What a run notices about its target, and how that reaches the doctor. */
+import { expect, test } from "bun:test";
+import { backupFindings } from "../../../../src/core/doctor/store-backups.ts";
+import { recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
+import { readBackups } from "../../../../src/frontends/buckets/backup-status.ts";
+import { ArchivedFile } from "../../../../src/host/backup/target/target.ts";
+import { openSite } from "./site.ts";
+
+async function savedSite() {
+  const site = await openSite();
+  await site.put("/a", "a");
+  expect((await site.save()).findings).toEqual([]);
+  return { ...site, kinds: async () => (await site.save()).findings.map(({ kind }) => kind) };
+}
+
+test.each(["packs/", "lists/", "generations/"])("damage in %s is reported until its generation is gone", async (folder) => {
+  const { target, kinds } = await savedSite();
+  const [name] = target.names(folder);
+  if (folder === "packs/") await target.delete(name);
+  else target.files.get(name).bytes.fill(7);
+  for (let night = 0; night < 2; night++) expect(await kinds()).toContain("backup-damaged");
+  await target.delete(target.names("generations/")[0]);
+  expect([await kinds(), target.names("damaged/")]).toEqual([[], []]);
+});
+
+test("packs of an archive class are reported only if they cannot be read, and are not uploaded again", async () => {
+  const { target, kinds } = await savedSite();
+  const [pack] = target.names("packs/");
+  target.files.get(pack).mayBeArchived = true;
+  expect(await kinds()).toEqual([]);
+  const refusal = new ArchivedFile("NOT_ALLOWED", "archived");
+  target.around = async (what, operation) => (what === `get ${pack}` ? Promise.reject(refusal) : operation());
+  expect([await kinds(), target.names("packs/")]).toEqual([["backup-archived"], [pack]]);
+});
+
+test("a bucket that keeps versions frees nothing", async () => {
+  const { target, save } = await savedSite();
+  target.rules = async () => ({ keepsVersions: true, deletesByAge: true });
+  await target.put(`packs/${"0".repeat(32)}`, "unused");
+  const findings = [{ kind: "backup-versioned" }, { kind: "backup-lifecycle" }];
+  expect(await save()).toMatchObject({ freedBytes: 0, retainedBytes: 6, findings });
+});
+
+test("the key is as new as the newest generation", async () => {
+  const { target, save } = await savedSite();
+  const header = await target.get("qdfs-backup.json");
+  target.nowMs = 1_000;
+  await save();
+  const headers = target.names("qdfs-backup").map((name) => target.files.get(name));
+  expect(headers).toEqual(Array(2).fill({ bytes: header, modifiedAtMs: 1_000 }));
+});
+
+test("a store that is too large is refused before any upload", async () => {
+  const site = await openSite();
+  await site.put("/a", "a");
+  site.intercept("usage", async (original, ...args) => ({ ...(await original(...args)), sizeBytes: 40 * 2 ** 40 }));
+  expect(await site.save().catch(String)).toContain("at most 35");
+  expect(site.target.names("packs/")).toEqual([]);
+});
+
+test("the doctor keeps findings across a failed run, and tells vanished generations from another disk", async () => {
+  const { client, runtime, until } = await openSite();
+  const after = async (run) => {
+    await until(recordBackupRun(client, runtime, { target: "/mnt/usb", startedAtMs: runtime.clock.wallMs(), ...run }));
+    return backupFindings({ backups: await until(readBackups(client, runtime.clock.wallMs())) }).map(({ kind }) => kind);
+  };
+  await after({ newest: { backupId: "a", number: 5 }, findings: [{ kind: "backup-archived", what: "archived" }] });
+  expect(await after({ problem: "down" })).toEqual(["backup-failed", "backup-archived"]);
+  expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual([]);
+  expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual(["backup-damaged"]);
+});
