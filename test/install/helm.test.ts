@@ -154,6 +154,7 @@ describe.if(LONG)("the Helm chart", () => {
       const objects = await render("backup.to=s3://far/store,backup.existingSecret=mine,backup.keep=90d");
       const [{ args, env }] = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.template.spec.containers;
       expect(args).toContainValues(["--to=s3://far/store", "--keep=90d"]);
+      expect(env).toContainEqual({ name: "QDFS_BACKUP_CRON", value: "0 3 * * *" });
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");
     });
 

@@ -3,6 +3,7 @@
 {{- if $backup.to -}}
 {{- $name := include "qdfs.name" . -}}
 {{- $own := list . "backup" -}}
+{{- $schedule := $backup.schedule | default "0 3 * * *" -}}
 {{- $isBucket := regexMatch "^(s3|https?)://" $backup.to -}}
 {{- if not (or $isBucket (and $backup.existingClaim (regexMatch "^/backup(/|$)" (clean $backup.to)))) -}}
 {{- fail "backup.to must be the URL of a bucket, or a directory in /backup, where backup.existingClaim is mounted" -}}
@@ -12,7 +13,7 @@ kind: CronJob
 metadata: {{- include "qdfs.metadata" $own | nindent 2 }}
 spec:
   # Without startingDeadlineSeconds, Kubernetes makes up for a missed run.
-  schedule: {{ $backup.schedule | default "0 3 * * *" | quote }}
+  schedule: {{ quote $schedule }}
   {{- with $backup.timeZone }}
   timeZone: {{ quote . }}
   {{- end }}
@@ -46,6 +47,7 @@ spec:
               env:
                 - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-admin, key: token } } }
                 - { name: QDFS_BACKUP_KEY_FILE, value: /backup-key/key }
+                - { name: QDFS_BACKUP_CRON, value: {{ quote $schedule }} }
                 - { name: BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS, value: "1" }
                 {{- if $isBucket }}
                 {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}

@@ -2,11 +2,12 @@
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
+import { formatCount, formatDuration, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
 import type { Backup } from "../../host/backup/format/backup.ts";
-import { type Generation, numberOf, type Pin } from "../../host/backup/format/records.ts";
-import { type Expired, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
 import { type InexactDirectory, notesOf } from "../../host/backup/format/notes.ts";
+import { type Generation, numberOf } from "../../host/backup/format/records.ts";
+import { type Retention, readRetention } from "../../host/backup/format/retention.ts";
+import { type Expired, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
 import { formatInexact } from "../../host/backup/save/inexact.ts";
 import { BackupLock } from "../../host/backup/save/lock.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
@@ -36,12 +37,13 @@ export function warn(output: Output, text: string): void {
 export async function listGenerations(output: Output, backup: Backup): Promise<Exit> {
   const names = await backup.generationNames();
   const rows: (GenerationRow & { readonly pinned: string | null })[] = [];
-  let pins: readonly Pin[] | undefined;
+  let newest: Generation | undefined;
   for (const name of names.toReversed()) {
     try {
       const generation = await backup.readGeneration(name);
-      pins ??= generation.pins;
-      rows.unshift({ ...generationRow(generation), pinned: pins.find((pin) => pin.generation === name)?.why ?? null });
+      newest ??= generation;
+      const reasons = newest.pins.filter((pin) => pin.generation === name).map(({ why }) => why);
+      rows.unshift({ ...generationRow(generation), pinned: reasons.join("; ") || null });
     } catch (error) {
       if (codeOf(error) !== "CORRUPT") throw error;
       warn(output, messageOf(error));
@@ -61,6 +63,7 @@ export async function listGenerations(output: Output, backup: Backup): Promise<E
       { title: "STATE", cell: (row) => [stateOf(row), ...formatInexact(row.inexact ?? [])].join("; ") },
     ]);
     output.text(text);
+    output.notice(formatRetention(await readRetention(backup, newest)));
   }
   if (rows.length === names.length) return Exit.DONE;
   throw new QdfsError("CORRUPT", `${formatMany(names.length - rows.length, "generation")} cannot be read`);
@@ -92,12 +95,13 @@ export async function verifyGenerations(output: Output, backup: Backup, percent:
   });
 }
 
-export async function expireGenerations(output: Output, backup: Backup, keepMs: number): Promise<Exit> {
+export async function expireGenerations(output: Output, backup: Backup, keepMs: number | undefined): Promise<Exit> {
   const lock = new BackupLock(backup.target, realRuntime("quiet").timers);
   cleanUpIfInterrupted(() => lock.release());
   const expired = await expireOnly(backup, lock, keepMs);
   output.row({ event: "done", ...expired }, formatExpired(expired));
-  if (expired.expiredGenerations === 0 && !output.options.json)
+  if (expired.heldBack) warn(output, expired.heldBack);
+  else if (expired.expiredGenerations === 0 && !output.options.json)
     output.notice(
       `the last ${GENERATIONS_MIN} complete generations and pinned ones stay, whatever --keep says. To give one up, delete its file in ${backup.target.address}/generations, and run this command again`,
     );
@@ -110,6 +114,11 @@ export function formatExpired({ expiredGenerations, freedBytes, retainedBytes = 
       ? `but the bucket keeps ${formatSize(retainedBytes)} as old versions until a lifecycle rule deletes them`
       : `${formatSize(freedBytes)} freed`;
   return `${formatMany(expiredGenerations, "generation")} expired, ${space}`;
+}
+
+function formatRetention({ keepMs, exempt }: Retention): string {
+  const period = typeof keepMs === "number" ? `generations are kept for ${formatDuration(keepMs)}` : "no period is remembered";
+  return exempt.length === 0 ? period : `${period}; exempt from pins: ${exempt.map((name) => JSON.stringify(name)).join(", ")}`;
 }
 
 function noGeneration({ target }: Backup): string {

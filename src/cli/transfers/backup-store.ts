@@ -12,7 +12,8 @@ import { Backup } from "../../host/backup/format/backup.ts";
 import { LOCKS, numberOf, type Pin, type Problem } from "../../host/backup/format/records.ts";
 import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
-import { type Saved, saveStore, UNCONFIRMED_RESTORE } from "../../host/backup/save/save.ts";
+import { type RetentionRequest, UNCONFIRMED_RESTORE } from "../../host/backup/save/retention-policy.ts";
+import { type Saved, saveStore } from "../../host/backup/save/save.ts";
 import type { Target } from "../../host/backup/target/target.ts";
 import { reportingProgress, STALL_MS, STALLED } from "../../host/backup-schedule/stall.ts";
 import { concernsAllFiles } from "../../host/local/local-failure.ts";
@@ -21,15 +22,12 @@ import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted, cleanUpIfInterrupted } from "../process/signals.ts";
 import { formatExpired, generationRow, warn } from "./backup-inspect.ts";
 
-export interface BackupRequest {
+export interface BackupRequest extends RetentionRequest {
   /** The target as it was typed. */
   readonly typed: string;
   readonly locate: () => Promise<Target>;
   readonly keyFile: string | undefined;
   readonly inits: boolean;
-  readonly keepMs: number;
-  readonly adopts: boolean;
-  readonly accepts: boolean;
 }
 
 /** @throws QdfsError VIOLATION if the new generation is incomplete */
@@ -39,8 +37,9 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
   const request = { ...asked, locate: async () => reportingProgress(await asked.locate(), LOCKS, onProgress) };
   const runtime = realRuntime("quiet");
   const startedAtMs = runtime.clock.wallMs();
-  const record = (run: Pick<BackupRun, "problem" | "pinned">): Promise<void> =>
-    recordBackupRun(client, runtime, { target: request.typed, startedAtMs, ...run }).catch((error: unknown) => {
+  const cron = process.env.QDFS_BACKUP_CRON;
+  const record = (run: Omit<BackupRun, "target" | "startedAtMs">): Promise<void> =>
+    recordBackupRun(client, runtime, { target: request.typed, startedAtMs, cron, ...run }).catch((error: unknown) => {
       if (codeOf(error) === undefined) throw error;
       warn(output, `\`qdfs doctor\` will not know of this run: ${messageOf(error)}`);
     });
@@ -54,8 +53,8 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
     problemCount === 0
       ? undefined
       : `generation ${numberOf(name)} is incomplete: ${formatFiles(problemCount)} could not be saved`;
-  const loss = pins.findLast(({ why }) => why !== UNCONFIRMED_RESTORE);
-  await record({ problem, pinned: loss === undefined ? null : describePin(loss) });
+  const losses = pins.filter(({ why }) => why !== UNCONFIRMED_RESTORE).toReversed();
+  await record({ problem, pinned: losses.map(describePin).join("\n") || null, heldBack: saved.heldBack });
   printResult(output, saved);
   if (problem === undefined) return Exit.DONE;
   throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
@@ -86,7 +85,7 @@ async function create(client: Client, runtime: Runtime, output: Output, { locate
 async function save(client: Client, runtime: Runtime, output: Output, request: BackupRequest, created?: Backup): Promise<Saved> {
   const backup = created ?? (await Backup.open(await request.locate(), request.keyFile));
   const lock = new BackupLock(backup.target, runtime.timers);
-  adviseIfInterrupted(`run the same command again${request.inits ? ", without --init," : ""} to continue`);
+  adviseIfInterrupted("run the same command again to continue");
   let isInterrupted = false;
   cleanUpIfInterrupted(() => {
     isInterrupted = true;
@@ -117,9 +116,13 @@ function describePin({ generation, why }: Pin): string {
 function printResult(output: Output, { generation, ...counts }: Saved): void {
   const { name, files, sizeBytes, startedAtMs, finishedAtMs } = generation;
   for (const pin of generation.pins) {
-    const release = pin.why === UNCONFIRMED_RESTORE ? "run `qdfs confirm-restore`" : "back up once with --accept";
+    const release =
+      pin.why === UNCONFIRMED_RESTORE
+        ? "run `qdfs confirm-restore`"
+        : `back up once with --release ${numberOf(pin.generation)}, or with --accept to release all pins`;
     warn(output, `${describePin(pin)}. If that was intended, ${release}`);
   }
+  if (counts.heldBack) warn(output, counts.heldBack);
   const parts = [
     `generation ${numberOf(name)}: ${formatFiles(files)}, ${formatSize(sizeBytes)}`,
     `${formatCount(counts.changedFiles)} new or changed, ${formatSize(counts.addedBytes)} added in ${formatDuration(finishedAtMs - startedAtMs)}`,

@@ -7,16 +7,23 @@ import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
 export function backupFindings({ backups = [] }: Pick<Observations, "backups">): readonly DoctorFinding[] {
-  return backups.flatMap((backup) => [runFinding(backup) ?? [], targetFindings(backup), pinFinding(backup) ?? []].flat());
+  return backups.flatMap((backup) =>
+    [runFinding(backup) ?? [], targetFindings(backup), pinFinding(backup) ?? [], expiryFinding(backup) ?? []].flat(),
+  );
 }
 
 /** One line for each target. There is none if the state of the backups is unknown. */
 export function formatBackups({ backups }: Pick<Observations, "backups">): readonly string[] {
   if (backups?.length === 0) return ["no backup of the files is recorded   # qdfs backup --to TARGET"];
-  return (backups ?? []).map((backup) => {
-    const schedule = backup.schedule === null ? "" : `, daily at ${backup.schedule}`;
-    return oneLine(`backup to ${backup.target}${schedule}: ${formatSuccess(backup)}`);
-  });
+  return (backups ?? []).map((backup) =>
+    oneLine(`backup to ${backup.target}${formatSchedule(backup)}: ${formatSuccess(backup)}`),
+  );
+}
+
+function formatSchedule({ schedule, hasScheduleEnded, cron }: BackupStatus): string {
+  if (schedule !== null && !hasScheduleEnded) return `, daily at ${schedule}`;
+  if (cron !== undefined) return `, on the cron schedule ${JSON.stringify(cron)}`;
+  return hasScheduleEnded ? ", no longer scheduled" : "";
 }
 
 function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
@@ -24,22 +31,24 @@ function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
 }
 
 function runFinding(backup: BackupStatus): DoctorFinding | undefined {
-  const { target, schedule, problem, successAtMs, ageMs, ageMsMax } = backup;
+  const { target, schedule, cron, problem, successAtMs, ageMs, ageMsMax } = backup;
+  const isManual = schedule === null && cron === undefined;
   const command = shellCommand`qdfs backup --to ${target} --backup-key FILE`;
   const firstRun = `${command}   # add --init if the target is new, or --adopt if this store replaces the one saved there`;
   const fix = [successAtMs === null ? firstRun : command];
   if (problem !== null) {
     const what = `the latest backup to ${target} has failed, and ${formatSuccess(backup)}`;
-    return finding("backup-failed", schedule === null && successAtMs === null ? "note" : "warning", what, {
+    return finding("backup-failed", isManual && successAtMs === null ? "note" : "warning", what, {
       examples: [problem],
       fix,
     });
   }
   if (ageMs <= ageMsMax) return undefined;
   const age = formatDuration(Math.round(ageMs));
-  if (schedule === null) return finding("backup-old", "note", `the newest backup in ${target} is ${age} old`, { fix });
+  if (isManual) return finding("backup-old", "note", `the newest backup in ${target} is ${age} old`, { fix });
   const state = successAtMs === null ? `no run has finished in the ${age} since it was scheduled` : formatSuccess(backup);
-  const what = `the backup to ${target} is overdue: ${state}. Check that a server with --backup-to runs, and read its log`;
+  const runner = cron === undefined ? "a server with --backup-to" : "its cron job";
+  const what = `the backup to ${target} is overdue: ${state}. Check that ${runner} runs, and read its log`;
   return finding("backup-overdue", "warning", what, { fix });
 }
 
@@ -53,12 +62,24 @@ function targetFindings({ target, findings }: BackupStatus): readonly DoctorFind
   );
 }
 
+function expiryFinding({ target, heldBack }: BackupStatus): DoctorFinding | undefined {
+  if (heldBack === undefined) return undefined;
+  return finding("backup-expiry-held", "note", `the expiry of old generations in ${target} is held back`, {
+    examples: [heldBack],
+    fix: [
+      shellCommand`qdfs backup --list ${target} --backup-key FILE   # shows the recorded times`,
+      shellCommand`qdfs backup --expire ${target} --backup-key FILE --keep DURATION   # only if those times are right`,
+    ],
+  });
+}
+
 function pinFinding({ target, pinned }: BackupStatus): DoctorFinding | undefined {
   if (pinned === null) return undefined;
   return finding("backup-pinned", "warning", `the backup in ${target} has a pinned generation, because data may have been lost`, {
-    examples: [pinned],
+    examples: pinned.split("\n"),
     fix: [
       shellCommand`qdfs backup --list ${target} --backup-key FILE   # shows the generation to restore from`,
+      shellCommand`qdfs backup --to ${target} --backup-key FILE --release GENERATION   # if that one change was intended`,
       shellCommand`qdfs backup --to ${target} --backup-key FILE --accept   # only if the store is right as it is`,
     ],
   });

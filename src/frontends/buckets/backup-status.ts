@@ -40,7 +40,7 @@ export async function readBackups(client: Client, nowMs: number): Promise<readon
 export function backupStatuses(records: readonly TargetRecord[], nowMs: number): readonly BackupStatus[] {
   const lastStartMs = Math.max(...records.map(({ schedule }) => schedule?.startedAtMs ?? 0).filter((atMs) => atMs <= nowMs));
   const all = records.map((record, index) => {
-    const { target, ranAtMs = 0, successAtMs, schedule, findings = [], problem, pinned } = record;
+    const { target, ranAtMs = 0, heldBack, successAtMs, schedule, findings = [], problem, pinned } = record;
     // A server that was restarted with another target no longer confirms its former schedule.
     const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && hasRecentSchedule(record, nowMs);
     const cron = record.cron && nowMs - record.cron.seenAtMs < UNUSED_MS ? record.cron.expression : undefined;
@@ -51,6 +51,9 @@ export function backupStatuses(records: readonly TargetRecord[], nowMs: number):
       ageMs: Math.max(0, ageMs),
       ageMsMax: isScheduled || DAILY_CRON.test(cron ?? "") ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,
       schedule: isScheduled ? schedule.at : null,
+      hasScheduleEnded: isScheduled && !hasRunningSchedule(record, nowMs),
+      cron,
+      heldBack,
       problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
       findings,
       pinned: pinned ?? null,

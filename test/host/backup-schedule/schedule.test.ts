@@ -50,6 +50,19 @@ test("a server confirms its schedule once, when it starts", async () => {
   expect(said.filter((text) => text.startsWith("scheduled"))).toEqual([`scheduled daily at ${at}, to ${target}`]);
 });
 
+test("the doctor shows a schedule only while a server has it", async () => {
+  const { at, start, wait, status } = await scheduled();
+  const [stopFirst, stopLast] = [start("a"), start("b")];
+  await wait(30_000);
+  await stopFirst();
+  await wait(MINUTE + 5_000);
+  expect(formatBackups({ backups: await status() })[0]).toContain(`daily at ${at}`);
+  await stopLast();
+  expect(formatBackups({ backups: await status() })[0]).toContain("no longer scheduled");
+  const killed = backupStatuses([{ target, schedule: since(DAY, 3 * HOUR) }], NOW);
+  expect(formatBackups({ backups: killed })[0]).toContain("no longer scheduled");
+});
+
 test("three machines with the same schedule make one backup", async () => {
   const { runs, start, wait, status } = await scheduled();
   for (const name of ["a", "b", "c"]) start(name);
@@ -143,6 +156,9 @@ test.each([
   ],
   ["a retired disk", [ran(HOUR), { ...ran(9 * DAY), target: "/old", problem: "full" }], []],
   ["one of two targets failing", [ran(HOUR), { ...ran(DAY), target: "/other", problem: "full" }], ["warning backup-failed"]],
+  ["a daily cron job", [{ ...ran(2 * DAY), cron: { expression: "0 3 * * *", seenAtMs: NOW } }], ["warning backup-overdue"]],
+  ["a weekly cron job", [{ ...ran(6 * DAY), cron: { expression: "0 3 * * 0", seenAtMs: NOW } }], []],
+  ["expiry that is held back", [{ ...ran(HOUR), heldBack: "a clock has jumped" }], ["note backup-expiry-held"]],
   ["a pin", [{ ...ran(HOUR), pinned: "photos is empty" }], ["warning backup-pinned"]],
   ["a success in the future", [ran(-DAY)], ["warning backup-failed"]],
 ])("the doctor's findings about %s", (_name, records, expected) => {

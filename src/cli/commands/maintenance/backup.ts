@@ -34,10 +34,11 @@ export class BackupCommand extends ClientCommand {
       missed. The trash, old versions outside of S3 versioning, unfinished uploads and tokens are not saved. If a file cannot be
       read, the run names it, saves the rest, and exits with 11.
 
-      A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. If half of a
-      bucket was deleted or replaced, the last generation before that loss is pinned: it does not expire until you confirm the
-      change by a backup with --accept. --expire deletes the old generations without making a backup, which frees space on a
-      full target.
+      A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. The backup
+      remembers that period. If half of a bucket was deleted or replaced, or the store has gone back in time, the last generation
+      before that loss is pinned: it does not expire until you confirm the change by a backup with --release or --accept.
+      --expire deletes the old generations without making a backup, which frees space on a full target. Its --keep applies only
+      once.
 
       --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that
       content again.
@@ -68,7 +69,7 @@ export class BackupCommand extends ClientCommand {
     description: "do not encrypt the backup; whoever can read it then sees all files and secrets",
   });
   readonly keep = Option.String("--keep", {
-    description: `DURATION delete generations after this long (default: ${BACKUP_KEEP_DEFAULT})`,
+    description: `DURATION delete generations after this long (default: the remembered period, at first ${BACKUP_KEEP_DEFAULT})`,
   });
   readonly adopt = Option.Boolean("--adopt", false, {
     description: "continue a backup that another cluster began, if this cluster replaces that one",
@@ -76,6 +77,13 @@ export class BackupCommand extends ClientCommand {
   readonly accept = Option.Boolean("--accept", false, {
     description: "confirm that large deletions were intended, so that pinned generations can expire",
   });
+  readonly release = Option.Array("--release", [], {
+    description: "GENERATION like --accept, but only for this pinned generation (repeatable)",
+  });
+  readonly exempt = Option.Array("--exempt", [], {
+    description: "BUCKET from now on, let no loss in this bucket pin a generation (repeatable)",
+  });
+  readonly unexempt = Option.Array("--unexempt", [], { description: "BUCKET undo --exempt for this bucket (repeatable)" });
   readonly sample = Option.String("--sample", {
     description: "PERCENT with --verify, read only this much of the content, as in 5%",
   });
@@ -108,14 +116,15 @@ export class BackupCommand extends ClientCommand {
     };
     const { init, plain, keep, adopt, accept, sample, profile } = this;
     const hasKeyFlag = this.backupKey !== undefined && this.backupKey !== process.env.QDFS_BACKUP_KEY_FILE;
-    if (this.to === undefined) refuse("--to", { init, adopt, accept, keep: this.expire === undefined && keep });
+    const pinFlags = { accept, release: this.release[0], exempt: this.exempt[0], unexempt: this.unexempt[0] };
+    if (this.to === undefined) refuse("--to", { init, adopt, ...pinFlags, keep: this.expire === undefined && keep });
     if (this.verify === undefined) refuse("--verify", { sample });
     if (this.file !== undefined) refuse("--to", { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag });
     if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
   }
 
-  #keepMs(): number {
-    return parseDuration(this.keep ?? BACKUP_KEEP_DEFAULT);
+  #keepMs(): number | undefined {
+    return this.keep === undefined ? undefined : parseDuration(this.keep);
   }
 
   async #saveStore(output: Output, typed: string, locate: () => Promise<Target>): Promise<Exit> {
@@ -127,9 +136,13 @@ export class BackupCommand extends ClientCommand {
       locate,
       keyFile,
       keepMs: this.#keepMs(),
+      defaultKeepMs: parseDuration(BACKUP_KEEP_DEFAULT),
       inits: this.init,
       adopts: this.adopt,
       accepts: this.accept,
+      releases: this.release.flatMap((typed) => typed.split(",")).map(parseReleased),
+      exempts: this.exempt.map(parseBucket),
+      unexempts: this.unexempt.map(parseBucket),
     };
     const { backUpStore } = await import("../../transfers/backup-store.ts");
     return await this.withClient((client) => backUpStore(client, output, request));
@@ -173,6 +186,19 @@ export class BackupCommand extends ClientCommand {
     if (!this.json) output.notice(NO_FILES);
     return Exit.DONE;
   }
+}
+
+function parseReleased(typed: string): number {
+  if (/^\d{1,8}$/.test(typed)) return Number(typed);
+  throw new QdfsError("BAD_USAGE", `--release takes a number that --list shows, not ${JSON.stringify(typed)}`);
+}
+
+/** Returns `/cache/` for `cache`, `/cache` or `s3://cache`. `/` stands for the files outside of all buckets. */
+function parseBucket(typed: string): string {
+  if (typed === "/") return typed;
+  const name = /^(?:s3:\/\/|\/)?([^/]{1,1024})\/?$/.exec(typed)?.[1];
+  if (name !== undefined) return `/${name}/`;
+  throw new QdfsError("BAD_USAGE", `only a whole bucket can be exempt from pins, not ${JSON.stringify(typed)}`);
 }
 
 /**

@@ -19,13 +19,19 @@ export interface BackupStatus {
   readonly ageMs: number;
   /** Above this age, the backup is overdue. */
   readonly ageMsMax: number;
-  /** The value of `--backup-at`. Null: no server has a schedule for this target. */
+  /** The value of `--backup-at`. Null: no server has recently had a schedule for this target. */
   readonly schedule: string | null;
+  /** No running server has that schedule any more. The backup still becomes overdue. */
+  readonly hasScheduleEnded?: boolean;
+  /** The cron expression of a job that makes these backups, such as the chart's CronJob. */
+  readonly cron?: string | undefined;
+  /** Why old generations do not expire. */
+  readonly heldBack?: string | undefined;
   /** Why the latest run has failed. */
   readonly problem: string | null;
   /** What the latest run that added a generation has noticed. */
   readonly findings: readonly BackupFinding[];
-  /** Why a generation is kept until an operator accepts a loss of objects. */
+  /** Why generations are kept until an operator accepts a loss of objects, with one line for each pin. */
   readonly pinned: string | null;
 }
 

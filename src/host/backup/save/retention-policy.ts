@@ -22,7 +22,7 @@ export interface RetentionRequest {
   readonly typed?: string;
   /** The period that a flag has named. It replaces the remembered one. */
   readonly keepMs: number | undefined;
-  readonly defaultKeepMs?: number;
+  readonly defaultKeepMs: number;
   /** Continue the backup of another cluster. */
   readonly adopts: boolean;
   /** The losses until now were intended, so they pin no generation. */
@@ -61,7 +61,6 @@ export class RetentionPolicy {
     const { client, runtime, backup, typed = backup.target.address, exempts = [], unexempts = [], releases = [], warn } = options;
     const stored = await readRetention(backup, previous);
     const sources = {
-      defaultKeepMs: Number.MAX_SAFE_INTEGER,
       ...options,
       remembered: stored.keepMs,
       target: recordedName(typed),
