@@ -8,6 +8,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   "Commands and servers": {
     QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
     QDFS_SUPERNODE_FILE: "a file that holds the value of `QDFS_SUPERNODE`",
+    QDFS_BACKUP_CRON: "the cron expression of the job that runs `backup --to`, so that `doctor` knows its schedule",
     QDFS_BACKUP_KEY_FILE: "the key file of `backup` and `restore-backup`, like `--backup-key`",
     QDFS_SERVER_DIR:
       "a directory of this machine's `qdfs server`. Commands use the token in it (default: ask the server on port 7100)",
