@@ -54,7 +54,9 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
       ? undefined
       : `generation ${numberOf(name)} is incomplete: ${formatFiles(problemCount)} could not be saved`;
   const losses = pins.filter(({ why }) => why !== UNCONFIRMED_RESTORE).toReversed();
-  await record({ problem, pinned: losses.map(describePin).join("\n") || null, heldBack: saved.heldBack });
+  const { backupId, findings } = saved;
+  const newest = { backupId, number: numberOf(name) };
+  await record({ problem, newest, findings, pinned: losses.map(describePin).join("\n") || null, heldBack: saved.heldBack });
   printResult(output, saved);
   if (problem === undefined) return Exit.DONE;
   throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
@@ -103,7 +105,7 @@ async function save(client: Client, runtime: Runtime, output: Output, request: B
     if (isInterrupted) throw new QdfsError("INTERRUPTED", "the backup was interrupted");
     const hint =
       "earlier generations are intact. If the target is full, `qdfs backup --expire TARGET --keep DURATION` makes room";
-    throw error instanceof QdfsError && concernsAllFiles(error) ? withDetails(error, { hint }) : error;
+    throw error instanceof QdfsError && concernsAllFiles(error) ? withDetails(error, { hint, ...error.details }) : error;
   } finally {
     progress.stop();
   }
