@@ -5,9 +5,13 @@
 import * as v from "valibot";
 import type { Generation } from "./records.ts";
 
+/** `advice` says how to get an exact backup of the directory next time. */
+const InexactDirectory = v.object({ path: v.string(), advice: v.string() });
+export type InexactDirectory = v.InferOutput<typeof InexactDirectory>;
+
 const Notes = v.object({
   /** The top-level directories that were not saved as they were at one moment. Absent if the run saved no particular moment. */
-  inexact: v.optional(v.array(v.object({ path: v.string(), advice: v.string() }))),
+  inexact: v.optional(v.array(InexactDirectory)),
 });
 type Notes = v.InferOutput<typeof Notes>;
 

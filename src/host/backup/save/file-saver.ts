@@ -12,6 +12,7 @@ import { Kind, type Version } from "../../../core/wire/messages.ts";
 import { hasBegun, idOf } from "../../../frontends/buckets/versions.ts";
 import { PIECE_BYTES_MAX, type Piece, type SavedVersion } from "../format/records.ts";
 import type { PackWriter } from "./pack-writer.ts";
+import type { Rewind } from "./snapshot.ts";
 import type { StoredPacks } from "./stored-packs.ts";
 
 /** A download counts with its size, up to this. Two large ones run at a time, so one covers the start of the other. */
@@ -20,6 +21,7 @@ const DOWNLOAD_BYTES = 2 * PIECE_BYTES_MAX;
 export interface ChangedFile {
   readonly path: string;
   readonly periods: Periods;
+  readonly rewind: Rewind;
   /** The versions that earlier runs have saved. */
   readonly known: readonly SavedVersion[];
   /** Whether the listing suggests that the current version has unsaved content. */
@@ -56,12 +58,17 @@ export class FileSaver {
   }
 
   /** `opensFirst` reads the head with the content, which is a single request for a small file, and cannot lose a race. */
-  async #saveOnce({ path, periods }: ChangedFile, known: Map<string, readonly Piece[]>, opensFirst: boolean): Promise<SavedFile> {
+  async #saveOnce(
+    { path, periods, rewind }: ChangedFile,
+    known: Map<string, readonly Piece[]>,
+    opensFirst: boolean,
+  ): Promise<SavedFile> {
     const current = opensFirst ? await ifFound(this.#client.get(path)) : undefined;
     const isAll = current !== undefined && (periods.length === 0 || current.isOnlyVersion);
     const versions: SavedVersion[] = [];
     let problem: string | undefined;
-    for (const version of isAll ? [current.version] : await this.#visibleVersions(path, periods)) {
+    const present = isAll ? [current.version] : await this.#presentVersions(path, periods);
+    for (const version of visibleVersions(await rewind(present), periods)) {
       const id = contentId(version.operation.random, version);
       try {
         const pieces = await this.#piecesOf(path, version, known.get(id), current);
@@ -78,15 +85,9 @@ export class FileSaver {
     return { versions: versions.reverse(), problem };
   }
 
-  /** What S3 shows, newest first. Unlike `shownVersions`, this reads the head once, so that a concurrent put hides nothing. */
-  async #visibleVersions(path: string, periods: Periods): Promise<readonly Version[]> {
-    const stored = (await ifFound(this.#client.versions(path, periods.length === 0 ? { limit: 1 } : {}))) ?? [];
-    const newestNull = stored.find(({ writtenAtMs }) => !isKept(periods, writtenAtMs));
-    return stored.filter((version) =>
-      version === newestNull
-        ? !version.tombstone || hasBegun(periods, version.writtenAtMs)
-        : isKept(periods, version.writtenAtMs),
-    );
+  /** Newest first. Unlike `shownVersions`, this reads the head once, so that a concurrent put hides nothing. */
+  async #presentVersions(path: string, periods: Periods): Promise<readonly Version[]> {
+    return (await ifFound(this.#client.versions(path, periods.length === 0 ? { limit: 1 } : {}))) ?? [];
   }
 
   async #piecesOf(path: string, version: Version, known?: readonly Piece[], current?: FoundFile): Promise<Piece[]> {
@@ -137,6 +138,14 @@ export class FileSaver {
 
 function contentId(random: string, { sizeBytes, checksum }: Pick<Version, "sizeBytes" | "checksum">): string {
   return `${random} ${sizeBytes} ${checksum}`;
+}
+
+/** The versions that S3 shows, newest first. */
+function visibleVersions(stored: readonly Version[], periods: Periods): readonly Version[] {
+  const newestNull = stored.find(({ writtenAtMs }) => !isKept(periods, writtenAtMs));
+  return stored.filter((version) =>
+    version === newestNull ? !version.tombstone || hasBegun(periods, version.writtenAtMs) : isKept(periods, version.writtenAtMs),
+  );
 }
 
 /** These fields describe the store, not the file. Any other field of `Version` that is not saved is a compile error below. */

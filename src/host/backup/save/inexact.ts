@@ -1,20 +1,28 @@
 /** Says which setting would have let a run save a bucket as it was at one moment. */
 import type { Client } from "../../../client/client.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
-import type { InexactDirectory } from "../../../core/cluster/health/backup-status.ts";
 import { oneLine } from "../../../core/base/text.ts";
+import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { bucketOf } from "../../../frontends/buckets/bucket-name.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { type InexactDirectory, notesOf } from "../format/notes.ts";
+import type { Generation } from "../format/records.ts";
 import type { Cause, Snapshot } from "./snapshot.ts";
 
 const NAMED_MAX = 10;
+
+export function inexactFindings(generation: Generation): BackupFinding[] {
+  return formatInexact(notesOf(generation).inexact ?? []).map((what) => ({ kind: "backup-inexact", what }));
+}
 
 /** One sentence for each of the first directories, and one for the rest. */
 export function formatInexact(directories: readonly InexactDirectory[]): string[] {
   const sentences = directories
     .slice(0, NAMED_MAX)
-    .map(({ path, advice }) => oneLine(`${path} changed during the run, and is not saved as of one moment. To prevent that, ${advice}`));
+    .map(({ path, advice }) =>
+      oneLine(`${path} changed during the run, and is not saved as of one moment. To prevent that, ${advice}`),
+    );
   const restCount = directories.length - NAMED_MAX;
   if (restCount > 0) sentences.push(`\`qdfs backup --list --json\` names ${restCount} more that are not saved as of one moment`);
   return sentences;
@@ -35,6 +43,8 @@ async function adviceFor(buckets: Buckets, directory: string, cause: Cause): Pro
   const { keep, hasNoTrash } = (await buckets.readSettings(bucket)) ?? {};
   // A suggested period could be shorter than the present one, and would then delete history.
   if (keep?.forMs) return "make the bucket's --keep longer than a backup takes, and do not purge it during one";
-  const command = hasNoTrash ? shellCommand`qdfs bucket set ${bucket} --trash on` : shellCommand`qdfs bucket set ${bucket} --keep 7d`;
+  const command = hasNoTrash
+    ? shellCommand`qdfs bucket set ${bucket} --trash on`
+    : shellCommand`qdfs bucket set ${bucket} --keep 7d`;
   return `run \`${command}\``;
 }

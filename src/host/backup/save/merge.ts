@@ -147,13 +147,19 @@ export class Merge {
   }
 
   /** An unreadable file keeps its earlier line. */
-  async #saveFile({ file: { entry, periods, stamp }, earlier }: Item): Promise<EncodedLine | undefined> {
+  async #saveFile({ file: { entry, periods, stamp, rewind }, earlier }: Item): Promise<EncodedLine | undefined> {
     const { packs, stored, onProblem } = this.#parts;
     const path = entry.name;
     const known = earlier.toReversed().flatMap(({ versions }) => versions);
     const isKnown = known.some(({ version, writtenAtMs }) => version === entry.version && writtenAtMs === entry.writtenAtMs);
     try {
-      const { versions, problem } = await this.#saver.save({ path, periods, known, hasNewContent: !entry.deleted && !isKnown });
+      const { versions, problem } = await this.#saver.save({
+        path,
+        periods,
+        rewind,
+        known,
+        hasNewContent: !entry.deleted && !isKnown,
+      });
       this.#unavailable = 0;
       if (problem !== undefined) onProblem({ path, why: problem });
       return versions.length === 0 ? undefined : encoded({ path, stamp: problem ? "" : stamp, versions: [...versions] });

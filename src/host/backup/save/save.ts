@@ -13,11 +13,13 @@ import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
+import { withNotes } from "../format/notes.ts";
 import { DAMAGED, GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
 import { type Expired, expire } from "./expire.ts";
+import { describeInexact, inexactFindings } from "./inexact.ts";
 import { requirePlainAllowed } from "./init.ts";
 import { ListWriter } from "./list-writer.ts";
 import type { BackupLock } from "./lock.ts";
@@ -28,7 +30,8 @@ import { writeRescueFiles } from "./rescue-files.ts";
 import { RetentionPolicy, type RetentionRequest } from "./retention-policy.ts";
 import { SavedPieces } from "./saved-pieces.ts";
 import { requireSavableSize, sizeFindings } from "./size-limit.ts";
-import { epochOf, listStore } from "./store-listing.ts";
+import { Snapshot } from "./snapshot.ts";
+import { epochOf, listNames, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
 import { KEEPS_VERSIONS, surveyTarget } from "./survey.ts";
 
@@ -79,7 +82,7 @@ export async function saveStore(options: SaveOptions): Promise<Saved> {
     const written = await writeUntilSettled({ ...options, policy }, numberOf(names.at(-1) ?? "0") + 1, previous);
     await commit(options, written.generation);
     await policy.finish();
-    const findings = [...sizeFindings(written.generation)];
+    const findings = [...sizeFindings(written.generation), ...inexactFindings(written.generation)];
     let expired = NOTHING_EXPIRED;
     try {
       if (written.generation.problemCount === 0)
@@ -117,29 +120,33 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
 }
 
 /**
- * A file that is written during the run may rely on settings that are made during the run, such as a Deny or object lock. So if a
- * bucket is new or has changed, another pass follows. It continues from the lists of the last one, as after an interruption.
+ * One pass is enough unless a bucket is inexact. Its newer files may rely on settings that were made during the run, such as a
+ * Deny or object lock, so it is saved with its latest settings. If these have changed, or its new files are needed, another pass
+ * follows. That pass continues from the lists of the last one, as after an interruption.
  */
 async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Written> {
   const { client, runtime, warn } = options;
-  const startedAtMs = Math.floor(runtime.clock.wallMs());
+  const snapshot = await Snapshot.take(client, runtime, listNames(client, runtime));
   let { settings } = await readStoreSettings(client, runtime);
   let addedBytes = 0;
   for (let pass = 1; ; pass++) {
-    const written = await writeFiles(options, number, previous, settings);
+    const written = await writeFiles(options, number, previous, settings, snapshot);
+    const lacksNewFiles = await snapshot.endPass();
     addedBytes += written.addedBytes;
-    // A bucket that was deleted during the pass stays in this map, because some of its files may have been saved.
+    // A bucket that was deleted during the pass stays in this map, because its files may have been saved.
     const buckets = new Map(settings.buckets.map((bucket) => [bucket.name, bucket]));
     const latest = await readStoreSettings(client, runtime);
-    settings = latest.settings;
-    const changed = settings.buckets.filter((bucket) => !isDeepStrictEqual(bucket, buckets.get(bucket.name)));
-    if (changed.length > 0 && pass < PASSES_MAX && written.generation.problemCount === 0) continue;
+    const changed = latest.settings.buckets.filter(
+      (bucket) => snapshot.inexact.has(`/${bucket.name}/`) && !isDeepStrictEqual(bucket, buckets.get(bucket.name)),
+    );
+    for (const bucket of changed) buckets.set(bucket.name, bucket);
+    settings = { ...latest.settings, buckets: [...buckets.values()] };
+    if ((lacksNewFiles || changed.length > 0) && pass < PASSES_MAX && written.generation.problemCount === 0) continue;
     for (const warning of latest.warnings) warn(warning);
-    for (const bucket of changed) {
-      buckets.set(bucket.name, bucket);
-      warn(`the settings of the bucket ${JSON.stringify(bucket.name)} changed while its files were read; the latest are saved`);
-    }
-    const generation = { ...written.generation, startedAtMs, settings: { ...settings, buckets: [...buckets.values()] } };
+    for (const { name } of changed)
+      warn(`the settings of the bucket ${JSON.stringify(name)} changed while its files were read; the latest are saved`);
+    const inexact = await describeInexact(client, runtime, snapshot);
+    const generation = { ...written.generation, settings: withNotes(settings, { inexact }) };
     return { ...written, generation, addedBytes };
   }
 }
@@ -150,10 +157,11 @@ async function writeFiles(
   number: number,
   previous: Generation | undefined,
   settings: SavedSettings,
+  snapshot: Snapshot,
 ): Promise<Written> {
   const { client, runtime, backup, lock, progress, warn } = options;
   const name = `${padded(number)}-${randomBytes(8).toString("hex")}`;
-  const [startedAtMs, epoch] = [Math.floor(runtime.clock.wallMs()), epochOf(client.map)];
+  const epoch = epochOf(client.map);
   const problems: Problem[] = [];
   let problemCount = 0;
   const onProblem = (problem: Problem): void => {
@@ -175,7 +183,7 @@ async function writeFiles(
     interrupted: (await interruptedLists(backup, number)).map((found) => new EarlierLines(backup, found, warn)),
   };
   const merge = new Merge({ client, lock, stored, packs, lists, progress, onProblem, ...earlier });
-  await merge.run(listStore(client, runtime, settings.buckets));
+  await merge.run(listStore(client, runtime, settings.buckets, snapshot));
   if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)
     throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");
@@ -183,7 +191,7 @@ async function writeFiles(
   const sizeOf = (id: string): number => packs.sizes.get(id) ?? stored.sizes.get(id) ?? 0;
   const generation: Generation = {
     name,
-    startedAtMs,
+    startedAtMs: snapshot.startedAtMs,
     finishedAtMs: Math.floor(runtime.clock.wallMs()),
     clusterId: client.map.clusterId,
     writtenBy: VERSION,

@@ -44,9 +44,9 @@ export class Snapshot {
   /** The moment in cluster time. */
   readonly #atMs: number;
   readonly #wasAmbiguous: boolean;
-  /** The directories whose new files are saved, and those of which this pass has left out a new file. */
+  /** The directories whose new files are saved, and how many of them were known when this pass began. */
   readonly #savesNew = new Set<string>();
-  readonly #omittedNew = new Set<string>();
+  #savedNewCount = 0;
   /** How many files of each directory's census this pass has listed. */
   readonly #listedCounts = new Map<string, number>();
 
@@ -80,7 +80,7 @@ export class Snapshot {
     return { isLater, rewind: (present) => this.#rewind({ ...file, seenVersion }, present) };
   }
 
-  /** Ends a pass over the store. Returns whether it has left out new files that another pass would save. */
+  /** Ends a pass over the store. Returns whether it may have left out new files that another pass would save. */
   async endPass(): Promise<boolean> {
     const { steps } = await this.#client.clocks();
     const isSetBack = !this.#wasAmbiguous && setbackOver(steps, this.#atMs) !== undefined;
@@ -90,8 +90,8 @@ export class Snapshot {
       this.inexact.set(directory, "dropped");
       this.#savesNew.add(directory);
     }
-    const lacksNew = [...this.#omittedNew].some((directory) => this.#savesNew.has(directory));
-    this.#omittedNew.clear();
+    const lacksNew = this.#savesNew.size > this.#savedNewCount;
+    this.#savedNewCount = this.#savesNew.size;
     this.#listedCounts.clear();
     return lacksNew;
   }
@@ -120,7 +120,6 @@ export class Snapshot {
     }
     if (found !== undefined) return [found, ...present.filter(({ version }) => version < found.version)];
     if (this.#savesNew.has(directory)) return present;
-    if (!newest.tombstone) this.#omittedNew.add(directory);
     return present.filter(({ writtenAtMs }) => writtenAtMs <= this.#atMs);
   }
 

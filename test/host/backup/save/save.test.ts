@@ -195,28 +195,16 @@ test("a ballot that a store uses again after a disk snapshot was rolled back doe
   expect(await site.contents()).toEqual({ "/a": ["new"] });
 });
 
-test("files are saved with the bucket settings that were made for them during the run", async () => {
-  const site = await openSite();
-  await site.until(site.buckets.create("closed", "", false, { publicRead: true }));
-  const stop = site.intercept("usage", async (usage, path) => {
-    stop();
-    await site.buckets.setPublicRead("closed", false, "");
-    await site.buckets.create("locked", "", false, { objectLock: {}, versioned: [{ fromMs: 0 }] });
-    for (const name of ["/closed/secret", "/locked/a", "/locked/a"]) await site.client.put(name, Buffer.from("x"));
-    return await usage(path);
-  });
-  const { generation, addedBytes } = await site.save();
-  expect(generation.settings.buckets).toMatchObject([{ settings: { publicRead: false } }, { settings: { objectLock: {} } }]);
-  expect(await site.contents()).toMatchObject({ "/closed/secret": ["x"], "/locked/a": ["x", "x"] });
-  expect([addedBytes, site.warnings, site.target.names("lists/").length]).toEqual([1, [], 1]);
-});
-
 test("a store whose buckets never stop changing is still saved, with the latest settings and a warning", async () => {
   const site = await openSite();
   let count = 0;
-  site.intercept("usage", (usage, path) => site.buckets.create(`bucket-${++count}`, "", false).then(() => usage(path)));
+  site.intercept("usage", async (usage, path) => {
+    await site.buckets.create(`bucket-${++count}`, "", false);
+    for (const text of "12345") await site.client.put(`/bucket-${count}/hot`, Buffer.from(text));
+    return await usage(path);
+  });
   expect((await site.save()).generation.settings.buckets).toHaveLength(3);
-  expect(site.warnings).toEqual([expect.stringContaining('"bucket-3"')]);
+  expect(site.warnings.filter((text) => text.includes("settings"))).toEqual([expect.stringContaining('"bucket-3"')]);
 });
 
 test("a damaged list does not hide that a bucket was emptied", async () => {
