@@ -30,9 +30,9 @@ export class BackupCommand extends ClientCommand {
       elsewhere. Each run adds a generation, which is a state of the store that you can restore, and copies only what has
       changed. After an interruption, the next run continues.
 
-      After exit code 0, the generation holds every file that existed throughout the run. A file that is renamed meanwhile can be
-      missed. The trash, old versions outside of S3 versioning, unfinished uploads and tokens are not saved. If a file cannot be
-      read, the run names it, saves the rest, and exits with 11.
+      A generation is the store as it was when the run began. If the store drops a version before the run has read it, the run
+      saves that file's newest state, and names the bucket. The trash, old versions outside of S3 versioning, unfinished uploads
+      and tokens are not saved. If a file cannot be read, the run names it, saves the rest, and exits with 11.
 
       A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. The backup
       remembers that period. If half of a bucket was deleted or replaced, or the store has gone back in time, the last generation
