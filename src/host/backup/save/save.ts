@@ -35,8 +35,6 @@ import { epochOf, listNames, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
 import { KEEPS_VERSIONS, surveyTarget } from "./survey.ts";
 
-export { UNCONFIRMED_RESTORE } from "./retention-policy.ts";
-
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
 const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0, retainedBytes: 0 };
