@@ -10,6 +10,7 @@ import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../co
 import type { Runtime, SessionState } from "../core/ports.ts";
 import type { Worker } from "../core/workers/worker.ts";
 import type { Workers } from "../core/workers/workers.ts";
+import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
@@ -37,6 +38,7 @@ export interface HousekeepingParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly files: ChunkFiles;
+  readonly chunks: ChunkStore;
   readonly replica: Replica;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
@@ -90,7 +92,8 @@ export class Housekeeping {
   }
 
   #round(): void {
-    const { runtime } = this.#parts;
+    const { runtime, store, chunks, maps, workers } = this.#parts;
+    workers.sittings.observe(`${store.sequence} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
     const nowMs = runtime.clock.monotonicMs();
     // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
     const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;
@@ -113,7 +116,7 @@ export class Housekeeping {
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
     const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
     alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN);
-    this.#forecast.measured(this.#freeBytes);
+    this.#forecast.measured(this.#freeBytes, this.#parts.workers.sittings.isAwake);
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();
       repairs.files.retryNow();

@@ -105,6 +105,7 @@ export class ChunkCollector {
   /** What unfinished uploads own: as found in the last round, and so far in the current one. */
   unfinished = { chunks: 0, sizeBytes: 0 };
   #unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
+  #roundBeganMs = 0;
   collectedCount = 0;
   collectedBytes = 0;
 
@@ -172,6 +173,9 @@ export class ChunkCollector {
 
   /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
   async #round(): Promise<void> {
+    const { runtime, workers } = this.#parts;
+    if (this.#orphans.size === 0 && !workers.sittings.allowsRoundAfter(this.#roundBeganMs)) return;
+    this.#roundBeganMs = runtime.clock.monotonicMs();
     this.#met.clear();
     this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
     const groups = new Map<string, Group>();

@@ -78,7 +78,9 @@ export class LifecycleCollector {
     this.worker = parts.workers.add({
       name: "lifecycle",
       unit: "files",
-      step: () => this.round(),
+      step: async () => {
+        if (parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+      },
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
     });

@@ -35,8 +35,8 @@ import { roundIntervalMs } from "./scheduling.ts";
 
 /** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
 const SUSPECTS_MAX = 16 * KIB;
-/** The files are listed after every start, and then once in this many orphan ages: by default, once a day. */
-const LIST_EVERY_AGES = 24;
+/** The files are listed after every start, and then once in this many orphan ages: by default, in time for each daily sitting. */
+const LIST_EVERY_AGES = 23;
 const LISTED_FILES_PER_SEC = 20_000;
 
 export interface StrayCollectorParts extends ChunkCollectorParts {
@@ -71,10 +71,10 @@ export class StrayCollector {
   }
 
   async #round(): Promise<void> {
-    const { maps, runtime } = this.#parts;
+    const { maps, runtime, workers } = this.#parts;
     const ages = (runtime.clock.monotonicMs() - this.#listedMs) / orphanAgeMs(maps.map.policy);
     try {
-      if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES) await this.#list();
+      if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES && workers.sittings.isAwake) await this.#list();
       else if (this.#suspects.length > 0 && ages >= 1) await this.#collect();
     } catch (error) {
       this.worker.recordOrThrow(error);

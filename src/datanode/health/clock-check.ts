@@ -26,7 +26,7 @@ import type { Alarms } from "./alarms.ts";
 
 /** The pause between checks while too few machines answer. */
 const RETRY_MS = 200;
-/** An idle DataNode stores the time this often, so that idle time does not count as time for which the machine was off. */
+/** While the disk is awake, the time is stored this often, so that idle time does not count as time without a running server. */
 const STORE_EVERY_MS = 3_600_000;
 /** Machines that do not answer raise an alarm only after this time, because they may be restarting. */
 const UNCHECKED_ALARM_MS = 60_000;
@@ -168,10 +168,10 @@ export class ClockCheck {
 
   /** Checks do not wait for the disk. Commits for clients store the time, too. */
   #storeIfDue(): void {
-    const { clusterTime, replica, store } = this.#parts;
+    const { clusterTime, replica, store, workers } = this.#parts;
     const [{ stored }, { diskState }] = [clusterTime, store];
     const isDue =
-      Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS ||
+      (workers.sittings.isAwake && Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS) ||
       (stored.writtenAtMs > 0 && stored.clockSteps !== diskState.clockSteps) ||
       stored.clockJumpMs !== diskState.clockJumpMs;
     if (!isDue || this.#isStoring) return;

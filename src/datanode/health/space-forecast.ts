@@ -33,13 +33,13 @@ export class SpaceForecast {
     this.#storedMs = parts.runtime.clock.monotonicMs();
   }
 
-  /** Called with each periodic check of the disk. The samples are stored at most once an hour. */
-  measured(freeBytes: number): void {
+  /** Called with each periodic check of the disk. The samples are stored at most once an hour, while it is awake. */
+  measured(freeBytes: number, isAwake = true): void {
     const { runtime, store, replica, alarms, onFatal } = this.#parts;
     this.#samples = withMeasurement(this.#samples, runtime.clock.wallMs(), freeBytes);
     alarms.set("full-soon", alarms.diskFull ? "" : this.#warning());
     const nowMs = runtime.clock.monotonicMs();
-    if (nowMs - this.#storedMs < STORE_EVERY_MS) return;
+    if (!isAwake || nowMs - this.#storedMs < STORE_EVERY_MS) return;
     this.#storedMs = nowMs;
     const spaceSamples = encodeSamples(this.#samples);
     if (spaceSamples !== store.diskState.spaceSamples) replica.write({ spaceSamples }).catch(ignoreFailure).catch(onFatal);

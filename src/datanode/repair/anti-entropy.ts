@@ -18,6 +18,9 @@
  * The position is kept for each peer, so an interrupted comparison continues where it stopped. After a restart everything is
  * compared again, because the restart itself may have lost data.
  *
+ * On an idle store, the slow comparison runs faster, but only in the daily sitting (sittings.ts). The sitting ends after one whole
+ * round with all peers, or after as many names as the steady rate covers in a day.
+ *
  * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer
  * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts). Items with an
  * alarm are also compared again, so that the alarm ends soon after their repair, and so are items whose repair has failed.
@@ -30,6 +33,7 @@
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { DAY_MS } from "../../core/base/units.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, KIB, MIB } from "../../core/limits.ts";
@@ -51,9 +55,12 @@ import type { Range, RangeDigests } from "./range-digests.ts";
 /** Files or chunks in the ranges that are compared first, and the number of parts that a differing range is split into. */
 export const COMPARE_PAGE = 4 * KIB;
 export const COMPARE_FAN_OUT = 16;
-/** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
+/** Names per second that a DataNode compares: RETURN once with its peers after a restart, then STEADY while it is in use. */
 const COMPARE_RETURN_PER_SEC = 20_000;
 export const COMPARE_STEADY_PER_SEC = 25;
+/** The rate on an idle store, and the most names of one sitting. */
+const COMPARE_IDLE_PER_SEC = 500;
+const COMPARE_SITTING_NAMES = (COMPARE_STEADY_PER_SEC * DAY_MS) / 1000;
 /** The share of the RETURN rate while clients are active. The STEADY rate is so low that clients do not notice it. */
 const COMPARE_BUSY_SHARE = 1 / 40;
 /** At the STEADY rate, a question covers only this many names, because a whole page would cause a burst of CPU time. */
@@ -125,6 +132,10 @@ export class AntiEntropy {
   readonly worker: Worker;
   /** Whether a comparison of the last round failed, so that the next round begins sooner. */
   #wasInterrupted = false;
+  /** The unfinished round: the sitting in which it began, and the peers that it has dealt with. */
+  #current: { readonly sitting: number; readonly peers: Set<NodeNumber> } | undefined;
+  /** The last sitting, and the count of compared names at which its work is done. */
+  #sitting = { number: Number.NaN, doneAt: 0 };
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
@@ -138,7 +149,8 @@ export class AntiEntropy {
       busyShare: () => COMPARE_BUSY_SHARE,
     });
     this.#quick = new RateLimit(this.worker, COMPARE_RETURN_PER_SEC);
-    this.#slow = new RateLimit(this.worker, COMPARE_STEADY_PER_SEC, () => 1);
+    this.#slow = new RateLimit(this.worker, COMPARE_IDLE_PER_SEC, () =>
+ parts.workers.sittings.isIdle && !this.worker.hasClients ? 1 : COMPARE_STEADY_PER_SEC / COMPARE_IDLE_PER_SEC);
     this.#bytes = new RateLimit(this.worker, COMPARE_BYTES_PER_SEC, () => 1); // repairs do not yield to clients
     this.findings = new Findings(runtime.log, parts.alarms);
   }
@@ -153,40 +165,48 @@ export class AntiEntropy {
   }
 
   /**
-   * Compares everything with one peer, beginning where the last comparison was interrupted.
+   * Compares everything with one peer, beginning where the last comparison was interrupted. It ends early if the disk may sleep.
    * @throws QdfsError if it is interrupted again
    */
   async with(peer: NodeNumber): Promise<void> {
     const position = this.#positions.get(peer) ?? { chunks: false, after: "" };
     this.#positions.set(peer, position);
-    await this.#compare(peer, position, this.#returnedTo.has(peer));
-    if (this.worker.isStopped) return;
+    if (!(await this.#compare(peer, position, this.#returnedTo.has(peer)))) return;
     this.#positions.delete(peer);
     this.#returnedTo.delete(peer);
   }
 
-  /** Compares from `position` to the end, and advances it. @throws QdfsError if it is interrupted */
-  async #compare(peer: NodeNumber, position: Position, isQuick: boolean): Promise<void> {
+  /** Compares from `position` on, and advances it. True if it has reached the end. @throws QdfsError if it is interrupted */
+  async #compare(peer: NodeNumber, position: Position, isQuick: boolean): Promise<boolean> {
     const rate = isQuick ? this.#quick : this.#slow;
     while (!this.worker.isStopped) {
       if (!isQuick) await this.#compareUrgent();
+      if (!isQuick && this.#mayRest()) return false;
       const through = isQuick ? "" : await this.#parts.ranges.nameAhead(position, COMPARE_STEADY_NAMES);
       const { ranges, end } = await this.#ask(peer, { ...position, through }, COMPARE_PAGE);
       for (const range of ranges) {
         const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
         if (found.length > 0) await this.#repairAll(peer, found);
-        if (this.worker.isStopped) return;
+        if (this.worker.isStopped) return false;
         this.findings.compared += range.count;
         position.after = range.through;
         this.worker.advance(range.count);
         await rate.spend(range.count);
-        if (this.worker.isStopped) return;
+        if (this.worker.isStopped) return false;
       }
       if (!end || through !== "") continue;
       position.after = "";
-      if (position.chunks) break;
+      if (position.chunks) return true;
       position.chunks = true;
     }
+    return false;
+  }
+
+  /** Whether the store is idle, and the work of the last sitting is done. */
+  #mayRest(): boolean {
+    const { number, isIdle } = this.#parts.workers.sittings;
+    if (number !== this.#sitting.number) this.#sitting = { number, doneAt: this.findings.compared + COMPARE_SITTING_NAMES };
+    return isIdle && this.findings.compared >= this.#sitting.doneAt;
   }
 
   /** Runs the quick comparisons that are due. */
@@ -236,9 +256,20 @@ export class AntiEntropy {
   }
 
   async #round(): Promise<void> {
-    this.#wasInterrupted = false;
-    for (const peer of this.#peers()) if (!(await this.#attempt(peer, () => this.with(peer)))) this.#wasInterrupted = true;
-    if (!this.#wasInterrupted) this.findings.roundEnded();
+    if (this.#mayRest()) return await this.#compareUrgent();
+    if (this.#current === undefined) this.#wasInterrupted = false;
+    this.#current ??= { sitting: this.#sitting.number, peers: new Set() };
+    const { sitting, peers } = this.#current;
+    for (const peer of this.#peers()) {
+      if (peers.has(peer)) continue;
+      if (!(await this.#attempt(peer, () => this.with(peer)))) this.#wasInterrupted = true;
+      else if (this.#positions.has(peer)) return; // the round continues when the disk wakes
+      peers.add(peer);
+    }
+    this.#current = undefined;
+    if (this.#wasInterrupted) return;
+    this.findings.roundEnded();
+    if (sitting === this.#sitting.number) this.#sitting.doneAt = 0;
   }
 
   /** The peers that share a partition with this node. */

@@ -10,6 +10,8 @@
  *
  * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.
+ *
+ * On an idle store, the scrub quickly reads what is due before the next sitting (sittings.ts), and then lets the disk sleep.
  */
 
 import { messageOf } from "../../core/base/errors.ts";
@@ -45,6 +47,8 @@ const SCRUB_PAUSE_SHARE = 0.4;
 /** Bounds of the scrub rate, bytes per second. A small store is soon done, and a disk reads ten times the maximum. */
 const SCRUB_RATE_MIN_BYTES = 1 * MIB;
 const SCRUB_RATE_MAX_BYTES = 32 * MIB;
+/** The rate on an idle store, which is about what a hard disk can read. */
+const SCRUB_IDLE_RATE_BYTES = 128 * MIB;
 /** Largest share of the time for a scrub while clients are active, and its rate otherwise if requested by hand. */
 const SCRUB_BUSY_SHARE = 0.05;
 const SCRUB_FORCED_RATE_BYTES = 256 * MIB;
@@ -158,7 +162,16 @@ export class Scrub {
     if (this.#worker.isStopped || this.#worker.isRunning) return;
     const state = this.#state;
     if (state === undefined || (state.finishedAtMs > 0 && (this.#isDue(state) || this.#canReadAgain(state)))) this.#begin(false);
-    else if (state.finishedAtMs === 0) this.#run();
+    else if (state.finishedAtMs === 0 && !this.#mayRest(state)) this.#run();
+  }
+
+  /** Whether the store is idle, and the pass is already where its steady rate would take it by the next sitting. */
+  #mayRest({ forced, startedAtMs, bytes }: ScrubState): boolean {
+    const { periodMs, workers } = this.#parts;
+    const spanMs = workers.sittings.nextAtMs - startedAtMs;
+    // The size of a pass is only an estimate, so a pass never rests beyond the time by which it should have ended.
+    if (forced || !workers.sittings.isIdle || spanMs <= 0 || spanMs >= periodMs * SCRUB_AIM_SHARE) return false;
+    return bytes >= (this.#neededBytesPerSec * spanMs) / 1000;
   }
 
   /**
@@ -222,6 +235,7 @@ export class Scrub {
     while (!this.#worker.isStopped) {
       const state = this.#state;
       if (state === undefined || state.finishedAtMs > 0) return;
+      if (this.#mayRest(state)) return await this.#save();
       if (this.isPaused || !this.#parts.fileRepair.hasRoom) {
         await this.#worker.pause(this.isPaused ? this.#worker.restMs(0) : SCRUB_QUEUE_FULL_MS);
         continue;
@@ -254,8 +268,12 @@ export class Scrub {
 
   #bytesPerSec({ forced }: ScrubState): number {
     if (forced) return this.#worker.hasClients ? SCRUB_RATE_MAX_BYTES : SCRUB_FORCED_RATE_BYTES;
-    const wanted = (this.#bytesTotal * 1000) / (this.#parts.periodMs * SCRUB_AIM_SHARE);
-    return Math.min(SCRUB_RATE_MAX_BYTES, Math.max(SCRUB_RATE_MIN_BYTES, wanted));
+    if (this.#parts.workers.sittings.isIdle && !this.#worker.hasClients) return SCRUB_IDLE_RATE_BYTES;
+    return Math.min(SCRUB_RATE_MAX_BYTES, this.#neededBytesPerSec);
+  }
+
+  get #neededBytesPerSec(): number {
+    return Math.max(SCRUB_RATE_MIN_BYTES, (this.#bytesTotal * 1000) / (this.#parts.periodMs * SCRUB_AIM_SHARE));
   }
 
   /** Saves the position with the next commit. If the disk is full, only the position is lost. */

@@ -49,8 +49,9 @@ export class ShardCollector {
   readonly worker: Worker;
   readonly #rate: RateLimit;
   readonly #hinted = new Set<ShardName>();
-  /** When the next scan of all shards is due (monotonic). */
+  /** When the next scan of all shards is due for a reason, and when as a routine (monotonic). */
   #dueMs = 0;
+  #routineMs = 0;
   /** The cursor of the running scan of all shards. Undefined if none is running. */
   #after: ShardName | undefined;
   collectedBytes = 0;
@@ -70,8 +71,12 @@ export class ShardCollector {
 
   /** Whether the collector is searching for shards to delete, or is about to. */
   get isBusy(): boolean {
-    const isDue = this.#dueMs <= this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs;
+    const isDue = this.#nextScanMs <= this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs;
     return isDue || this.#hinted.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
+  }
+
+  get #nextScanMs(): number {
+    return this.#parts.workers.sittings.isAwake ? Math.min(this.#dueMs, this.#routineMs) : this.#dueMs;
   }
 
   /** Queues shards that a replica has reported as unneeded. They are deleted only if all replicas agree. */
@@ -96,8 +101,9 @@ export class ShardCollector {
     }
     const nowMs = runtime.clock.monotonicMs();
     if (this.#after === undefined) {
-      if (nowMs < this.#dueMs) return false;
-      this.#dueMs = nowMs + Math.max(stripeTiming.recheckMs, orphanAgeMs(maps.map.policy) / stripeTiming.speed);
+      if (nowMs < this.#nextScanMs) return false;
+      this.#dueMs = Number.POSITIVE_INFINITY;
+      this.#routineMs = nowMs + Math.max(stripeTiming.recheckMs, orphanAgeMs(maps.map.policy) / stripeTiming.speed);
       this.waitsFor.clear();
       if (store.shardUsage().shards === 0) return false;
       // An operator waits for a drain, so a lost hint must not hold it up for long.

@@ -2,7 +2,7 @@
  * Checks that the holders really have the shards that this replica's stripes name. A holder that lacks its shard is removed from
  * the stripe's record, and the stripe keeper then rebuilds the shard. Holders and readers report missing shards, but a holder
  * cannot notice a shard that was lost together with its index row. So all stripes are also audited after a start, when a DataNode
- * returns, with `qdfs scrub`, and every hour.
+ * returns, with `qdfs scrub`, and every hour unless the disk may sleep (sittings.ts).
  */
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
@@ -41,8 +41,9 @@ export class StripeAudit {
   readonly worker: Worker;
   readonly #rate: RateLimit;
   readonly #hinted = new Set<ChunkId>();
-  /** When the next audit of all stripes is due, monotonic. */
+  /** When the next audit of all stripes is due for a reason, and when as a routine. Monotonic. */
   #dueMs = 0;
+  #routineMs = 0;
   /** The cursor of the running audit of all stripes. Undefined if none is running. */
   #after: ChunkId | undefined;
 
@@ -70,7 +71,7 @@ export class StripeAudit {
 
   /** Checks one batch of suspect chunks, or else one page of the audit of all stripes. Returns false if neither is due. */
   async #step(): Promise<boolean> {
-    const { maps, replica, runtime, store } = this.#parts;
+    const { maps, replica, runtime, store, workers } = this.#parts;
     if (this.#hinted.size > 0) {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const chunk of hinted) this.#hinted.delete(chunk);
@@ -80,8 +81,9 @@ export class StripeAudit {
     }
     if (this.#after === undefined) {
       const nowMs = runtime.clock.monotonicMs();
-      if (nowMs < this.#dueMs) return false;
-      this.#dueMs = nowMs + this.#parts.stripeTiming.auditIntervalMs;
+      if (nowMs < this.#dueMs && (nowMs < this.#routineMs || !workers.sittings.isAwake)) return false;
+      this.#dueMs = Number.POSITIVE_INFINITY;
+      this.#routineMs = nowMs + this.#parts.stripeTiming.auditIntervalMs;
       if (store.stripesAfter("", 1).length === 0) return false;
     }
     const page = await replica.readBetweenCommits(() => store.stripesAfter(this.#after ?? "", SHARDS_ASKED_MAX));

@@ -4,6 +4,7 @@ import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { LastSeenFile } from "../../core/supernode-ports.ts";
 import type { LastSeen } from "../../core/wire/messages.ts";
+import { sittingAt } from "../../core/workers/sittings.ts";
 
 const SAVE_MS = 60_000;
 
@@ -15,6 +16,7 @@ export class LastSeenAccounts {
   /** When each account was last used, by key id. */
   readonly #atMs: Map<string, number>;
   #revision = 0;
+  #savedRevision = 0;
   #cancelSave: Cancel | undefined;
 
   /** `gate`: this SuperNode's gatekeeper, which knows all accounts. */
@@ -48,9 +50,11 @@ export class LastSeenAccounts {
   #note(accounts: LastSeen["accounts"]): void {
     const later = accounts.filter(({ keyId, atMs }) => atMs > (this.#atMs.get(keyId) ?? 0) && this.#gate.knows(keyId));
     if (later.length === 0) return;
+    // The servers use their own accounts all the time. Only the first use of a day is saved soon, so that an idle disk can sleep.
+    const isFirstOfDay = later.some(({ keyId, atMs }) => sittingAt(atMs) > sittingAt(this.#atMs.get(keyId) ?? -1));
     for (const { keyId, atMs } of later) this.#atMs.set(keyId, atMs);
     this.#revision += 1;
-    this.#cancelSave ??= this.#runtime.timers.after(SAVE_MS, () => this.save());
+    if (isFirstOfDay) this.#cancelSave ??= this.#runtime.timers.after(SAVE_MS, () => this.save());
   }
 
   list(): LastSeen {
@@ -59,11 +63,12 @@ export class LastSeenAccounts {
     return { sinceMs: this.#sinceMs, accounts: known.map(([keyId, atMs]) => ({ keyId, atMs })) };
   }
 
-  /** Writes what has changed. If that fails, it is tried again after the next change. */
+  /** Writes what has changed. If that fails, it is tried again with the next save. */
   save(): void {
     const seen = this.list();
-    if (this.#cancelSave === undefined) return;
-    this.#cancelSave();
+    if (this.#savedRevision === this.#revision) return;
+    this.#savedRevision = this.#revision;
+    this.#cancelSave?.();
     this.#cancelSave = undefined;
     for (const keyId of this.#atMs.keys()) if (!this.#gate.knows(keyId)) this.#atMs.delete(keyId);
     try {
