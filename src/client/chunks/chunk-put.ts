@@ -8,7 +8,7 @@ import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, ERRORS, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
-import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import { CHUNK_STALL_MS, CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, Tally, writeNeed } from "../../core/register/quorum.ts";
 import type { Configuration } from "../../core/wire/messages.ts";
@@ -75,6 +75,10 @@ export class ChunkPut {
     const enough = reaches(put.configuration, writeNeed, new Set(brisk));
     this.#heldBack = enough ? replicas.filter((node) => stores.lags(node)) : [];
     for (const node of enough ? brisk : replicas) this.#start(node);
+    if (this.#heldBack.length === 0) return;
+    // A DataNode whose disk hangs fails only after a long time, so the laggards do not wait for that.
+    const cancel = runtime.timers.after(CHUNK_STALL_MS, () => this.#startHeldBack());
+    this.durable.then(cancel, cancel);
   }
 
   get isDurable(): boolean {
@@ -91,6 +95,10 @@ export class ChunkPut {
     if (this.#isDurable) for (const node of this.#underWay) this.#stores.markLaggard(node);
     this.#abort.abort();
     this.#end(false);
+  }
+
+  #startHeldBack(): void {
+    for (const node of this.#heldBack.splice(0)) this.#start(node);
   }
 
   #start(node: NodeNumber): void {
@@ -133,7 +141,7 @@ export class ChunkPut {
     if (code === undefined) throw error;
     this.#tally.no(node, messageOf(error), code);
     this.#awaitsRoom ||= detailsOf(error, "OVERLOADED").isFreeing === true;
-    for (const other of this.#heldBack.splice(0)) this.#start(other);
+    this.#startHeldBack();
     const retryable = code === "CORRUPT" || (code !== "STORAGE_FULL" && ERRORS[code].retry !== "never");
     return retryable && this.#wanted();
   }

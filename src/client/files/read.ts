@@ -10,7 +10,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { isArchived } from "../../core/register/archived.ts";
 import { ABSENT, isAbsent } from "../../core/register/ballot.ts";
 import { keptVersion } from "../../core/register/head.ts";
-import { mostNeeded, readNeed } from "../../core/register/quorum.ts";
+import { mostNeeded, reaches, readNeed, writeNeed } from "../../core/register/quorum.ts";
 import { decodeHeld, readRegister } from "../../core/register/reader.ts";
 import {
   type AnswerBody,
@@ -70,6 +70,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
   const { holder, router, runtime } = ports;
   const { clock, timers } = runtime;
   const startedMs = clock.monotonicMs();
+  let limitMs = holder.retryTimeoutMs;
   for (let tries = 0; ; tries += 1) {
     const configuration = holder.knownConfigurationOf(request.path) ?? (await holder.configurationOf(request.path));
     const budgetMs = tries === 0 ? request.budgetMs : Math.max(1, request.budgetMs - (clock.monotonicMs() - startedMs));
@@ -92,13 +93,17 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
         settle: (budget) => settle(ports, request.path, configuration, budget),
         timers,
         clock,
-        budgetMs: Math.min(budgetMs, holder.retryTimeoutMs),
+        budgetMs: Math.min(budgetMs, limitMs),
       });
       ports.badCopies.behind(read.behind, request.path);
       return { ...read, configuration };
     } catch (error) {
       const code = codeOf(error);
-      if (code === undefined || clock.monotonicMs() - startedMs >= Math.min(holder.retryTimeoutMs, request.budgetMs)) throw error;
+      const elapsedMs = clock.monotonicMs() - startedMs;
+      // A read waits behind the commits of its file. If it times out although the replicas answer pings, their disks are slow.
+      const hasTimedOut = Math.round(elapsedMs - (request.budgetMs - budgetMs)) >= QUORUM_TIMEOUT_MS;
+      limitMs = hasTimedOut && areAlive(ports, configuration) ? request.budgetMs : holder.retryTimeoutMs;
+      if (code === undefined || elapsedMs >= Math.min(limitMs, request.budgetMs)) throw error;
       if (staleAt !== undefined) await holder.refresh(nodeOf(holder.map, staleAt).grpc);
       else if (code === "CONFIGURATION_STALE") await holder.refresh();
       else if (code === "QUORUM_UNAVAILABLE") void holder.refresh();
@@ -106,6 +111,12 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       await waitBeforeRetry(ports, request.path, configuration, tries);
     }
   }
+}
+
+/** Whether enough replicas answer to read a file, and to settle it. */
+function areAlive({ peers }: ReadPorts, configuration: Configuration): boolean {
+  const alive = new Set(replicasOf(configuration).filter((node) => peers.session(node).state === "ready"));
+  return reaches(configuration, readNeed, alive) && reaches(configuration, writeNeed, alive);
 }
 
 /**

@@ -220,7 +220,8 @@ export interface Folding {
 
 /**
  * Phase 2: sends the value to every replica. Resolves when W of every set hold it, or when that has become impossible. `onAccept`
- * is called whenever a replica has answered or failed, also after the value is chosen.
+ * is called whenever a replica has answered or failed, also after the value is chosen. With `timers`, a proposal that one replica
+ * has refused waits only QUORUM_TIMEOUT_MS for the others, because a higher ballot may succeed without a replica whose disk hangs.
  */
 export function propose(
   round: Round,
@@ -228,11 +229,12 @@ export function propose(
   replicas: Replicas,
   onAccept: OnAccept,
   folding?: Folding,
+  timers?: Timers,
 ): Promise<Proposed> {
   const { path, ballot, next } = round;
   assert(!next || next > ballot.counter, "the next ballot is above the proposed one (P7)");
   assert(folding === undefined || round.replicas.includes(folding.self), "only a replica skips phase 1 (P24)");
-  return new Proposing(round, { path, ballot, next, ...value }, replicas, onAccept, folding).run();
+  return new Proposing(round, { path, ballot, next, ...value }, replicas, onAccept, folding, timers).run();
 }
 
 class Proposing {
@@ -252,8 +254,18 @@ class Proposing {
   /** Our own replica, until it is asked. It must not be the first to accept (P24). */
   #own: NodeNumber | undefined;
   #cancelWait: Cancel | undefined;
+  readonly #timers: Timers | undefined;
+  #cancelGivingUp: Cancel | undefined;
 
-  constructor(round: Round, accept: Accept, replicas: Replicas, onAccept: OnAccept, folding: Folding | undefined) {
+  constructor(
+    round: Round,
+    accept: Accept,
+    replicas: Replicas,
+    onAccept: OnAccept,
+    folding: Folding | undefined,
+    timers?: Timers,
+  ) {
+    this.#timers = timers;
     this.#round = round;
     this.#accept = accept;
     this.#replicas = replicas;
@@ -318,7 +330,13 @@ class Proposing {
     assert(this.#open >= 0, "each replica answers a proposal at most once");
     const vote = this.#tally.vote();
     this.#onAccept(this.#tally.count, vote === "won", this.#open, this.#tally.voters);
+    this.#proceed(vote);
+  }
+
+  #proceed(vote: Vote): void {
     const proposed = this.#outcome(vote);
+    if (proposed !== undefined) this.#cancelGivingUp?.();
+    else if (!isAbsent(this.#floor)) this.#cancelGivingUp ??= this.#timers?.after(QUORUM_TIMEOUT_MS, () => this.#proceed("lost"));
     if (proposed !== undefined) this.#done.resolve(proposed);
     if (proposed === undefined || proposed.kind === "chosen") this.#askOwnInTime(vote);
     else {

@@ -48,7 +48,15 @@ export class ChunkConfirmer {
       const tally = new Tally(configuration, writeNeed);
       wanted.set(named.chunk, { ...named, partition, configuration, tally, lacking: [] });
     }
-    await Promise.all(confirmsOf(map, path, version).map(({ node, confirm }) => this.#ask(node, { ...confirm, from }, wanted)));
+    const enough = Promise.withResolvers<void>();
+    const open = [...wanted.values()];
+    const asking = confirmsOf(map, path, version).map(async ({ node, confirm }) => {
+      await this.#ask(node, { ...confirm, from }, wanted);
+      while (open.at(-1)?.tally.vote() === "won") open.pop();
+      // A new owner takes a commit, for which a hung disk would make every copy wait long.
+      if (from !== undefined && open.length === 0) enough.resolve();
+    });
+    await Promise.race([Promise.all(asking), enough.promise]);
     const short = [...wanted.values()].filter(({ tally }) => tally.vote() !== "won");
     // At least one DataNode must already hold the chunk for this file. Otherwise a client could get any chunk by naming it.
     const owned = short.filter(({ tally }) => tally.count > 0);

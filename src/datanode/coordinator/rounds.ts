@@ -180,7 +180,7 @@ export class Rounds {
   ): Promise<Proposed> {
     const replicas = replicasOf(configuration);
     const round = { path, configuration, ballot, next, replicas };
-    const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding);
+    const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding, this.#runtime.timers);
     this.proposals[proposed.kind] += 1;
     if (proposed.kind === "chosen") for (const node of replicas) this.#peers.hint(node, { path, ballot });
     return proposed;

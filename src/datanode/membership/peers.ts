@@ -4,7 +4,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { durations } from "../../core/base/metrics/exposition.ts";
 import { Histogram } from "../../core/base/metrics/histogram.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
-import { PREPARE_HEDGE_MS } from "../../core/limits.ts";
+import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Clock, Runtime, Session, SessionDialer } from "../../core/ports.ts";
 import type { Hedging, Replicas } from "../../core/register/proposer.ts";
 import { ReplicaChoice } from "../../core/routing/replica-choice.ts";
@@ -145,7 +145,7 @@ export class Peers {
   hedging(): Hedging {
     this.#choice.began();
     const gone = (node: NodeNumber, waitedMs: number) =>
-      node === this.self ? waitedMs >= PREPARE_HEDGE_MS : this.doubtful(node);
+      node === this.self ? waitedMs >= PREPARE_HEDGE_MS : waitedMs >= QUORUM_TIMEOUT_MS || this.doubtful(node);
     const mayReplace = (late: readonly NodeNumber[], waitedMs: number): boolean => {
       for (const node of late) if (node !== this.self) this.#choice.overdue(node, waitedMs);
       return late.some((node) => gone(node, waitedMs)) || this.#choice.mayHedge();

@@ -150,7 +150,8 @@ export class AntiEntropy {
     });
     this.#quick = new RateLimit(this.worker, COMPARE_RETURN_PER_SEC);
     this.#slow = new RateLimit(this.worker, COMPARE_IDLE_PER_SEC, () =>
- parts.workers.sittings.isIdle && !this.worker.hasClients ? 1 : COMPARE_STEADY_PER_SEC / COMPARE_IDLE_PER_SEC);
+      parts.workers.sittings.isIdle && !this.worker.hasClients ? 1 : COMPARE_STEADY_PER_SEC / COMPARE_IDLE_PER_SEC,
+    );
     this.#bytes = new RateLimit(this.worker, COMPARE_BYTES_PER_SEC, () => 1); // repairs do not yield to clients
     this.findings = new Findings(runtime.log, parts.alarms);
   }
@@ -196,10 +197,10 @@ export class AntiEntropy {
       }
       if (!end || through !== "") continue;
       position.after = "";
-      if (position.chunks) return true;
+      if (position.chunks) break;
       position.chunks = true;
     }
-    return false;
+    return !this.worker.isStopped;
   }
 
   /** Whether the store is idle, and the work of the last sitting is done. */

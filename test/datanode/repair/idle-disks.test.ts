@@ -77,8 +77,22 @@ test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its pe
   expect(scrub.state?.pass).toBe(2);
 });
 
-/** These calls are answered from memory. The page at the end of the change log stays in the database's cache. */
-const WITHOUT_DISK = ["constructor", "usage", "shardUsage", "copyBytes", "cursor", "maintain", "shrink", "changesAfter", "freeBytes", "inodes"];
+/** These calls are answered from memory. The end of the change log and the empty table of stripes stay in the cache. */
+const WITHOUT_DISK = [
+  "constructor",
+  "usage",
+  "shardUsage",
+  "copyBytes",
+  "cursor",
+  "maintain",
+  "shrink",
+  "changesAfter",
+  "freeBytes",
+  "inodes",
+  "needsRewrite",
+  "stripesAfter",
+  "stripeOf",
+];
 
 /** The names of the methods of all stores that are called within this time. */
 function accessesWithin({ members, runtime }: MemoryCluster, spanMs: number): readonly string[] {
@@ -97,7 +111,7 @@ function accessesWithin({ members, runtime }: MemoryCluster, spanMs: number): re
 
 test.if(LONG)("an idle cluster uses no disk until its sitting, which finds a loss; a missed write does not wait", async () => {
   await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, orphanAgeMs: HOUR_MS }, 1, "comparing");
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, 1, "comparing");
   const { runtime } = cluster;
   const client = await cluster.client();
   await cluster.until(client.put("/small", new Uint8Array(10)));

@@ -8,10 +8,11 @@ import {
   CHUNK_STALL_MS,
   CONNECT_MS,
   HTTP_FAILURE_BYTES_MAX,
+  KIB,
 } from "../../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../../core/ports.ts";
 import type { FetchRequest } from "../fetch-options.ts";
-import { HttpRequests, HttpTimeout, httpFailure, type SetRequestTimeout, unlessAborted } from "../http-requests.ts";
+import { HttpRequests, HttpTimeout, httpFailure, unlessAborted } from "../http-requests.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
 import {
   ACCEPT_STRIPE_HEADER,
@@ -25,14 +26,25 @@ import {
 } from "./bulk-wire.ts";
 import { HttpConnections } from "./connections.ts";
 import { errorIn } from "./errors.ts";
+import { SignsOfLife } from "./signs-of-life.ts";
 
-/** Time limit for a transfer of this size. A slower one counts as stalled. */
+/** A transfer with a live server may be this slow. A chunk of the default size must take less than HTTP_IDLE_MS at this rate. */
+export const TRANSFER_BYTES_PER_SEC_MIN: number = 100 * KIB;
+
+/** Time limit for a transfer with a live server. A small chunk may wait behind large ones, so it gets as long as they do. */
+function slowSpanMs(sizeBytes: number): number {
+  return (Math.max(sizeBytes, CHUNK_BYTES_DEFAULT) * 1000) / TRANSFER_BYTES_PER_SEC_MIN;
+}
+
+/** How long a transfer of this size continues without a sign of life from its server. */
 function spanMs(sizeBytes: number): number {
   return CHUNK_STALL_MS * Math.max(1, Math.ceil(sizeBytes / CHUNK_BYTES_DEFAULT));
 }
 
 interface Limits {
   readonly sentBytes: number;
+  /** The caller can do without the answer, so a slow server gets no more time than a dead one. */
+  readonly isOptional?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -58,6 +70,7 @@ export class HttpBulkClient implements BulkClient {
   readonly #runtime: Runtime;
   readonly #connections: HttpConnections;
   readonly #requests: HttpRequests;
+  readonly #signsOfLife: SignsOfLife;
   readonly #credentials: Credentials | undefined;
   /** Caches the TLS link of each secure server by its HTTP address, until a connection fails. */
   readonly #links = new Map<string, Promise<Link>>();
@@ -66,6 +79,9 @@ export class HttpBulkClient implements BulkClient {
     this.#runtime = runtime;
     this.#connections = connections;
     this.#requests = new HttpRequests(runtime);
+    this.#signsOfLife = new SignsOfLife(runtime.timers, (link) =>
+      this.#requests.run(CHUNK_STALL_MS, async (signal) => (await ask(link, "/healthz", { method: "GET", signal })).text()),
+    );
     this.#credentials = credentials;
   }
 
@@ -98,11 +114,11 @@ export class HttpBulkClient implements BulkClient {
     let headers = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
     if (readStripe !== undefined) headers += `${ACCEPT_STRIPE_HEADER}: 1\r\n`;
     headers += traceHeader(trace);
-    const { status, body } = await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
+    const { status, body } = await this.#within(http, { sentBytes: 0, signal }, async (link, signal, expect) => {
       const bufferFor = (status: number, sizeBytes: number): Uint8Array => {
         const isChunk = isGood(status);
         checkSize(sizeBytes, isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX, http, chunk);
-        within(spanMs(sizeBytes));
+        expect(sizeBytes);
         return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
       };
       return await this.#connections.send(link, { target: chunkTarget(chunk), headers, onCached }, bufferFor, signal);
@@ -139,27 +155,40 @@ export class HttpBulkClient implements BulkClient {
     limits: Limits,
     take: (response: Response) => Promise<T>,
   ): Promise<T> {
-    return await this.#within(http, limits, async (link, signal) => {
+    return await this.#within(http, { ...limits, isOptional: true }, async (link, signal) => {
       const response = await ask(link, target, { ...asked, signal });
       if (!response.ok) throw errorIn(response.status, await response.text());
       return await take(response);
     });
   }
 
-  /** Runs `run` with a time limit. `run` may set a new limit for the rest of its work by calling `within`. */
+  /** Runs `run` with a time limit. `run` calls `expect` when it knows the size of the answer, which sets a new limit. */
   async #within<T>(
     http: string,
-    { sentBytes, signal }: Limits,
-    run: (link: Link, signal: AbortSignal, within: SetRequestTimeout) => Promise<T>,
+    { sentBytes, signal, isOptional }: Limits,
+    run: (link: Link, signal: AbortSignal, expect: (sizeBytes: number) => void) => Promise<T>,
   ): Promise<T> {
     if (this.#requests.closed) throw new QdfsError("NODE_UNREACHABLE", "the client was closed", { http });
     const credentials = this.#credentials;
+    const { clock } = this.#runtime;
+    const beganMs = clock.monotonicMs();
     try {
       return await this.#requests.run(
         spanMs(sentBytes),
         async (signal, within) => {
           const link = credentials ? await unlessAborted(this.#linkTo(http, credentials), signal) : openLink(http);
-          return await run(link, signal, within);
+          let [sizeBytes, sinceMs] = [sentBytes, beganMs];
+          const extend = (): void =>
+            within(Math.max(1, Math.min(spanMs(sizeBytes), sinceMs + slowSpanMs(sizeBytes) - clock.monotonicMs())));
+          const cancel = isOptional ? undefined : this.#signsOfLife.watch(link, extend);
+          try {
+            return await run(link, signal, (answerBytes) => {
+              [sizeBytes, sinceMs] = [answerBytes, clock.monotonicMs()];
+              extend();
+            });
+          } finally {
+            cancel?.();
+          }
         },
         signal,
       );
@@ -167,7 +196,7 @@ export class HttpBulkClient implements BulkClient {
       if (error instanceof QdfsError) throw error;
       if (signal?.aborted) throw new QdfsError("NODE_SILENT", "cancelled", { http });
       this.#links.delete(http);
-      throw this.#failure(http, error);
+      throw this.#failure(http, error, clock.monotonicMs() - beganMs);
     }
   }
 
@@ -183,10 +212,9 @@ export class HttpBulkClient implements BulkClient {
     return link;
   }
 
-  #failure(http: string, error: unknown): QdfsError {
+  #failure(http: string, error: unknown, tookMs: number): QdfsError {
     if (this.#requests.closed) return new QdfsError("NODE_SILENT", "the client was closed", { http });
-    if (error instanceof HttpTimeout)
-      return new QdfsError("NODE_SILENT", `timed out after ${formatDuration(error.afterMs)}`, { http });
+    if (error instanceof HttpTimeout) return new QdfsError("NODE_SILENT", `timed out after ${formatDuration(tookMs)}`, { http });
     const { reason, sent } = httpFailure(error);
     return new QdfsError(sent ? "NODE_SILENT" : "NODE_UNREACHABLE", reason, { http });
   }

@@ -32,6 +32,8 @@ import { SessionWatch } from "./watch.ts";
 export const SESSION_IN_FLIGHT_MAX = 64 * KIB;
 /** A session is silent if a request is unanswered and nothing has arrived for this long. Others are then asked first. */
 export const SILENT_MS = 200;
+/** A request that waits for the disk of a live server may take this much longer than its time limit. */
+export const SLOW_DISK_GRACE_MS = 20_000;
 /** A session stops dialing an address after this many failures in a row (about 45 s) if no request needed it meanwhile. */
 const UNUSED_DIALS_MAX = 60;
 /** The weight of the latest answer in the smoothed latency. */
@@ -94,7 +96,8 @@ export class BatchedSession implements Session {
     return new Promise((resolve, reject) => {
       const deadlineMs = calledAtMs + timeoutMs;
       const longPollMs = body.changes?.waitMs ?? 0;
-      const call = { request, sizeBytes, calledAtMs, deadlineMs, longPollMs, resolve, reject, sent: false, done: false };
+      const graceMs = body.accept || body.prepare || body.share || body.confirm?.from ? SLOW_DISK_GRACE_MS : 0;
+      const call = { request, sizeBytes, calledAtMs, deadlineMs, graceMs, longPollMs, resolve, reject, sent: false, done: false };
       this.#pending.add(call);
       this.#watch.expect(call);
       this.#outbox.add(call);
@@ -138,7 +141,7 @@ export class BatchedSession implements Session {
   }
 
   #timedOut(call: PendingCall): QdfsError {
-    const waited = formatDuration(call.deadlineMs - call.calledAtMs);
+    const waited = formatDuration((call.graceMs > 0 ? this.#nowMs() : call.deadlineMs) - call.calledAtMs);
     if (call.sent) return this.#error("NODE_SILENT", `timed out after ${waited}`);
     return this.#error("NODE_UNREACHABLE", `not connected after ${waited}`);
   }

@@ -10,6 +10,8 @@ export interface PendingCall {
   readonly sizeBytes: number;
   readonly calledAtMs: number;
   readonly deadlineMs: number;
+  /** How much later than its deadline the call may end, as long as the server shows signs of life. */
+  readonly graceMs: number;
   /** How long the server may hold a long poll before its answer counts as overdue. 0 for other calls. */
   readonly longPollMs: number;
   readonly resolve: (body: AnswerBody) => void;
@@ -58,11 +60,12 @@ export class PendingCalls {
     return oldest;
   }
 
-  /** Ends the calls that have timed out. Returns the next deadline. */
-  expire(nowMs: number, error: (call: PendingCall) => QdfsError): number {
+  /** Ends the calls that have timed out. The server was last heard at `heardAtMs`. Returns the next deadline. */
+  expire(nowMs: number, heardAtMs: number, error: (call: PendingCall) => QdfsError): number {
     let next = Number.POSITIVE_INFINITY;
     for (const call of this.#calls.values()) {
-      if (call.deadlineMs > nowMs) next = Math.min(next, call.deadlineMs);
+      const deadlineMs = call.deadlineMs + Math.min(call.graceMs, Math.max(0, heardAtMs - call.calledAtMs));
+      if (deadlineMs > nowMs) next = Math.min(next, deadlineMs);
       else this.take(call.request.id)?.reject(error(call));
     }
     return next;

@@ -83,7 +83,7 @@ export class SessionWatch {
       return;
     }
     this.#owedSinceMs = Math.min(this.#owedSinceMs, this.#pending.oldestDueMs());
-    const nextDeadlineMs = this.#pending.expire(nowMs, this.#watched.timedOut);
+    const nextDeadlineMs = this.#pending.expire(nowMs, this.#heardAtMs, this.#watched.timedOut);
     const waitedMs = this.waitedMs();
     if (waitedMs >= SESSION_STALL_MS) this.#watched.stalled();
     else if (waitedMs >= SESSION_PING_MS) this.#watched.ping();

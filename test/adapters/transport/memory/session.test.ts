@@ -63,7 +63,7 @@ test("a long poll needs few timers, and a call during it is watched as closely a
   const ping = () => void pingsMs.push(runtime.clock.monotonicMs());
   const watch = new SessionWatch(runtime, pending, { ping, stalled() {}, timedOut: () => new QdfsError("NODE_SILENT", "") });
   const begin = (id: number, longPollMs: number) => {
-    const times = { calledAtMs: runtime.clock.monotonicMs(), deadlineMs: 9_000, longPollMs };
+    const times = { calledAtMs: runtime.clock.monotonicMs(), deadlineMs: 9_000, graceMs: 0, longPollMs };
     const call = {
       request: { id, configuration: 0 },
       ...times,
