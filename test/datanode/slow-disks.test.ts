@@ -60,3 +60,20 @@ test("slow replicas that die get no extra time", async () => {
   expect(await cluster.until(Promise.all([put, codeFrom(client.read("/b"))]))).toEqual(["OUTCOME_UNKNOWN", "QUORUM_UNAVAILABLE"]);
   expect(elapsedMs()).toBeLessThan(UNAVAILABLE_TIMEOUT_MS + 2 * QUORUM_TIMEOUT_MS + 200);
 });
+
+test("after a slow transfer, requests outlast seconds of silence from all replicas", async () => {
+  const { cluster, client } = await slowCluster([], 0);
+  for (const number of [1, 2, 3]) cluster.disk(number).slowness = 3_000;
+  await cluster.until(client.put("/slow", new Uint8Array(12_000).fill(3)));
+  const silence = (isSilent: boolean): void => {
+    for (const number of [1, 2, 3]) {
+      cluster.disk(number).slowness = 1;
+      cluster.network.setCut("client", `dn-${number}:1`, isSilent);
+    }
+  };
+  silence(true);
+  const outcomes = Promise.all([codeFrom(client.put("/new", LARGE)), codeFrom(client.read("/a"))]);
+  cluster.runtime.advance(7_000);
+  silence(false);
+  expect(await cluster.until(outcomes)).toEqual([undefined, undefined]);
+});

@@ -147,7 +147,7 @@ export class ChunkPut {
   }
 
   #wanted(): boolean {
-    const timeoutMs = Math.max(this.#put.retryTimeoutMs, this.#awaitsRoom ? FREEING_WAIT_MS : 0);
+    const timeoutMs = Math.max(this.#put.retryTimeoutMs, this.#awaitsRoom || this.#stores.areSlow ? FREEING_WAIT_MS : 0);
     return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < timeoutMs;
   }
 

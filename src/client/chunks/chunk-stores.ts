@@ -7,7 +7,7 @@ import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
 import { readStripe } from "../../core/erasure/read-stripe.ts";
-import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../core/wire/messages.ts";
@@ -321,6 +321,11 @@ export class ChunkStores {
     return this.#isLocal?.(this.#peers.http(node)) ?? false;
   }
 
+  /** Whether a recent transfer has succeeded only after a long time. */
+  get areSlow(): boolean {
+    return this.#holder.isSlow;
+  }
+
   readMs(node: NodeNumber): number {
     return this.#of(node).readMs;
   }
@@ -347,8 +352,11 @@ export class ChunkStores {
   async #counted<Result>(node: NodeNumber, signal: AbortSignal, transfer: () => Promise<Result>): Promise<Result> {
     const measured = this.#of(node);
     measured.inFlight += 1;
+    const startedMs = this.#runtime.clock.monotonicMs();
     try {
-      return await transfer();
+      const result = await transfer();
+      if (this.#runtime.clock.monotonicMs() - startedMs >= QUORUM_TIMEOUT_MS) this.#holder.noteSlow();
+      return result;
     } catch (error) {
       if (!signal.aborted) measured.failedAtMs = this.#runtime.clock.monotonicMs();
       throw error;

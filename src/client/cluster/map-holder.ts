@@ -78,6 +78,7 @@ export class MapHolder {
   #firstTimeRequest: Promise<void> | undefined;
   #timeRequestedAtMs = Number.NEGATIVE_INFINITY;
   readonly #retryTimeoutMs: number;
+  #slowUntilMs = Number.NEGATIVE_INFINITY;
   readonly #soleReplicaTimeoutMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
@@ -110,7 +111,18 @@ export class MapHolder {
 
   /** How long this client's operations retry while too few replicas answer. */
   get retryTimeoutMs(): number {
-    return this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
+    const usualMs = this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
+    return this.isSlow ? Math.max(usualMs, OPERATION_BUDGET_MS) : usualMs;
+  }
+
+  /** Whether the cluster was overloaded recently. Silent replicas are then probably alive, so failures are retried for longer. */
+  get isSlow(): boolean {
+    return this.#runtime.clock.monotonicMs() < this.#slowUntilMs;
+  }
+
+  /** Call this when a transfer has succeeded after an unusually long time. */
+  noteSlow(): void {
+    this.#slowUntilMs = this.#runtime.clock.monotonicMs() + 2 * OPERATION_BUDGET_MS;
   }
 
   /** The default timeout of a step, used if the caller has given none. */
