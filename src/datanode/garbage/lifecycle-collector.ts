@@ -70,6 +70,8 @@ export class LifecycleCollector {
   /** The bucket of the previous file in this round. */
   #reported: Path | undefined;
   #roundBeganMs = 0;
+  /** Whether the last round has met a rule that can come due at another time than midnight, and so cannot wait for a sitting. */
+  #hasHourlyRule = false;
   /** The files that had more expired versions than one round discards, in the last round and so far in this one. */
   #backlog = { last: 0, now: 0, isRoundLong: false };
 
@@ -79,7 +81,7 @@ export class LifecycleCollector {
       name: "lifecycle",
       unit: "files",
       step: async () => {
-        if (parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+        if (this.#hasHourlyRule || parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
       },
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
@@ -92,6 +94,7 @@ export class LifecycleCollector {
     const { maps } = this.#parts;
     if (!hasFeature(maps.map, "versioning")) return;
     this.#reported = undefined;
+    this.#hasHourlyRule = false;
     this.#roundBeganMs = this.#parts.runtime.clock.monotonicMs();
     for (const from of ["/", "multipart /", "part /"]) {
       for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )
@@ -132,6 +135,8 @@ export class LifecycleCollector {
       // A left-out object may still lack its newer versions. If an older one expired, they would never be fetched.
       if (head === undefined || head.leftOut) return;
       for (const rule of settings.rules) {
+        const timesMs = [rule.expireAfterMs, rule.expireFromMs, rule.discardAfterMs, rule.abortAfterMs];
+        this.#hasHourlyRule ||= timesMs.some((ms = 0) => ms % DAY_MS !== 0);
         if (isMultipart(path)) await this.#abort(path, key, head.current, rule);
         else await this.#applyRule(path, key, head, rule, settings);
       }
