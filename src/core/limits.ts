@@ -216,7 +216,7 @@ export const GARBAGE_OWNERS_PER_SEC = 200;
 export const DRAIN_MS = 10_000;
 /** How long `qdfs up` waits until its servers are ready. */
 export const CLUSTER_START_MS = 30_000;
-/** A transfer of one chunk that makes no progress for this long is aborted and repeated elsewhere. */
+/** A transfer of one chunk whose server shows no sign of life for this long is aborted and repeated elsewhere. */
 export const CHUNK_STALL_MS = 5_000;
 /** Status line and headers of an HTTP response. */
 export const HTTP_HEAD_BYTES_MAX = 16 * KIB;

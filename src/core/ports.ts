@@ -148,7 +148,8 @@ export interface Session {
   /**
    * Sends one request and resolves with its answer.
    * @throws QdfsError NODE_UNREACHABLE or OVERLOADED: the request was never sent. NODE_SILENT: it was sent, but no answer
-   * came within `timeoutMs`, or the connection broke. Any other code: the peer's answer.
+   * came within `timeoutMs`, or the connection broke. Any other code: the peer's answer. For a request that waits for the
+   * peer's disk, `timeoutMs` counts from the peer's last sign of life, within SLOW_DISK_GRACE_MS.
    */
   call(configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
   /** Sends a hint with the next batch, or alone after HINT_DELAY_MS. One way, may be lost. */

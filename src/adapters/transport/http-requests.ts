@@ -1,9 +1,12 @@
 /** What our HTTP clients share: a time limit for each request, no proxy, and descriptions of failures. */
 
 import { messageOf } from "../../core/base/errors.ts";
-import type { Runtime } from "../../core/ports.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { FetchRequest, TlsOptions } from "./fetch-options.ts";
 import { resolveUrl } from "./peer-addresses.ts";
+
+/** A timer that fires this late shows that the process itself lacks CPU time. */
+const LATE_TIMER_MS = 100;
 
 /** Sets a new time limit for the rest of a request. */
 export type SetRequestTimeout = (ms: number) => void;
@@ -13,8 +16,11 @@ export class HttpRequests {
   readonly #runtime: Runtime;
   readonly #underWay = new Set<AbortController>();
   #closed = false;
+  readonly #renewalsMax: number;
 
-  constructor(runtime: Runtime) {
+  /** If this process was held up, the server may not be at fault. A time limit then begins again, up to `renewalsMax` times. */
+  constructor(runtime: Runtime, renewalsMax = 0) {
+    this.#renewalsMax = renewalsMax;
     this.#runtime = runtime;
   }
 
@@ -40,11 +46,20 @@ export class HttpRequests {
     const abort = new AbortController();
     const end = (): void => abort.abort();
     let timedOutAfterMs = 0;
-    const limit = (ms: number) =>
-      this.#runtime.timers.after(ms, () => {
+    let renewals = 0;
+    const { clock, timers } = this.#runtime;
+    const limit = (ms: number): Cancel => {
+      const dueMs = clock.monotonicMs() + ms;
+      return timers.after(ms, () => {
+        if (renewals < this.#renewalsMax && clock.monotonicMs() - dueMs > LATE_TIMER_MS) {
+          renewals += 1;
+          cancel = limit(ms);
+          return;
+        }
         timedOutAfterMs = ms;
         end();
       });
+    };
     let cancel = limit(limitMs);
     unwanted?.addEventListener("abort", end);
     if (unwanted?.aborted || this.#closed) end();

@@ -7,7 +7,7 @@ import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
 import { readStripe } from "../../core/erasure/read-stripe.ts";
-import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../core/wire/messages.ts";
@@ -321,7 +321,7 @@ export class ChunkStores {
     return this.#isLocal?.(this.#peers.http(node)) ?? false;
   }
 
-  /** Whether a recent transfer has succeeded only after a long time. */
+  /** Whether a recent transfer has shown signs of overload. */
   get areSlow(): boolean {
     return this.#holder.isSlow;
   }
@@ -353,6 +353,10 @@ export class ChunkStores {
     const measured = this.#of(node);
     measured.inFlight += 1;
     const startedMs = this.#runtime.clock.monotonicMs();
+    // A late timer shows that this machine is overloaded, even before any transfer has succeeded.
+    const cancel = this.#runtime.timers.after(QUORUM_TIMEOUT_MS, () => {
+      if (this.#runtime.clock.monotonicMs() - startedMs >= QUORUM_TIMEOUT_MS + HEDGE_MS) this.#holder.noteSlow();
+    });
     try {
       const result = await transfer();
       if (this.#runtime.clock.monotonicMs() - startedMs >= QUORUM_TIMEOUT_MS) this.#holder.noteSlow();
@@ -361,6 +365,7 @@ export class ChunkStores {
       if (!signal.aborted) measured.failedAtMs = this.#runtime.clock.monotonicMs();
       throw error;
     } finally {
+      cancel();
       measured.inFlight -= 1;
     }
   }

@@ -120,7 +120,7 @@ export class MapHolder {
     return this.#runtime.clock.monotonicMs() < this.#slowUntilMs;
   }
 
-  /** Call this when a transfer has succeeded after an unusually long time. */
+  /** Call this when a transfer has succeeded after an unusually long time, or this process was held up during one. */
   noteSlow(): void {
     this.#slowUntilMs = this.#runtime.clock.monotonicMs() + 2 * OPERATION_BUDGET_MS;
   }

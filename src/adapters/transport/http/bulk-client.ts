@@ -30,6 +30,8 @@ import { SignsOfLife } from "./signs-of-life.ts";
 
 /** A transfer with a live server may be this slow. A chunk of the default size must take less than HTTP_IDLE_MS at this rate. */
 export const TRANSFER_BYTES_PER_SEC_MIN: number = 100 * KIB;
+/** How often the time limit of a transfer may begin again because the client itself was held up. */
+const RENEWALS_MAX = 4;
 
 /** Time limit for a transfer with a live server. A small chunk may wait behind large ones, so it gets as long as they do. */
 function slowSpanMs(sizeBytes: number): number {
@@ -78,7 +80,7 @@ export class HttpBulkClient implements BulkClient {
   constructor(runtime: Runtime, credentials?: Credentials, connections: HttpConnections = new HttpConnections()) {
     this.#runtime = runtime;
     this.#connections = connections;
-    this.#requests = new HttpRequests(runtime);
+    this.#requests = new HttpRequests(runtime, RENEWALS_MAX);
     this.#signsOfLife = new SignsOfLife(runtime.timers, (link) =>
       this.#requests.run(CHUNK_STALL_MS, async (signal) => (await ask(link, "/healthz", { method: "GET", signal })).text()),
     );

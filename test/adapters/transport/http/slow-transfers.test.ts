@@ -2,7 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
 import { HttpBulkClient, TRANSFER_BYTES_PER_SEC_MIN } from "../../../../src/adapters/transport/http/bulk-client.ts";
-import { unlessAborted } from "../../../../src/adapters/transport/http-requests.ts";
+import { HttpRequests, unlessAborted } from "../../../../src/adapters/transport/http-requests.ts";
 import { sleep } from "../../../../src/core/base/concurrency/sleep.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_STALL_MS, HTTP_IDLE_MS } from "../../../../src/core/limits.ts";
 import { codeFrom } from "../../../support/refusal.ts";
@@ -35,4 +35,13 @@ test.each([
   const transfers = [client.putChunk("127.0.0.1:1", CHUNK, "/a", BYTES, "sum"), client.getChunk("127.0.0.1:1", CHUNK)];
   expect(await runtime.until(Promise.all(transfers.map((transfer) => codeFrom(transfer))))).toEqual([code, code]);
   expect(runtime.clock.monotonicMs()).toBe(endsAtMs);
+});
+
+test("a client whose own timers fire late gives the server more time, but not for ever", async () => {
+  const runtime = new FakeRuntime();
+  const after = (delayMs: number, run: () => void) => runtime.timers.after(delayMs + 1_000, run);
+  const requests = new HttpRequests({ ...runtime, timers: { ...runtime.timers, after } }, 2);
+  const failed = requests.run(5_000, (signal) => unlessAborted(new Promise(() => {}), signal)).catch(String);
+  expect(await runtime.until(failed)).toContain("timed out");
+  expect(runtime.clock.monotonicMs()).toBe(3 * 6_000);
 });
