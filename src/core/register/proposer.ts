@@ -221,7 +221,7 @@ export interface Folding {
 /**
  * Phase 2: sends the value to every replica. Resolves when W of every set hold it, or when that has become impossible. `onAccept`
  * is called whenever a replica has answered or failed, also after the value is chosen. With `timers`, a proposal that one replica
- * has refused waits only QUORUM_TIMEOUT_MS for the others, because a higher ballot may succeed without a replica whose disk hangs.
+ * has refused waits only QUORUM_TIMEOUT_MS for the others, because a higher ballot may succeed without a hung disk.
  */
 export function propose(
   round: Round,

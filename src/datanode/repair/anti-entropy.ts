@@ -18,7 +18,7 @@
  * The position is kept for each peer, so an interrupted comparison continues where it stopped. After a restart everything is
  * compared again, because the restart itself may have lost data.
  *
- * On an idle store, the slow comparison runs faster, but only in the daily sitting (sittings.ts). The sitting ends after one whole
+ * On an idle store, the slow comparison runs faster, but only in the daily sitting (sittings.ts). It rests after one whole
  * round with all peers, or after as many names as the steady rate covers in a day.
  *
  * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer

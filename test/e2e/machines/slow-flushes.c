@@ -1,6 +1,6 @@
 /*
- * A library for LD_PRELOAD that gives each process a slow disk. Flushes queue up, and each takes FLUSH_US. A file that is open only
- * for writing, such as a new chunk, also takes the time to write all of it.
+ * A library for LD_PRELOAD that gives each process a slow disk. Flushes queue up, and each takes FLUSH_US. A file that is open
+ * only for writing, such as a new chunk, also takes the time to write all of it.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /**
- * Distinguishes a slow server from a dead one during a chunk transfer. The transfer itself cannot show that, because a server says
+ * Distinguishes a slow server from a dead one during a chunk transfer. The transfer cannot show that, because a server says
  * nothing while it waits for its disk. So servers with a slow transfer are probed, with one probe at a time for each.
  */
 import type { Cancel, Timers } from "../../../core/ports.ts";
