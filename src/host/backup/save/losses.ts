@@ -3,7 +3,7 @@ import { formatCount, formatFiles } from "../../../core/base/units.ts";
 import type { Line, SavedVersion } from "../format/records.ts";
 
 const BUCKETS_NAMED_MAX = 100;
-const NO_FILES = { before: 0, after: 0, lost: 0, beforeBytes: 0, afterBytes: 0 };
+const NO_FILES = { before: 0, after: 0, lost: 0, beforeBytes: 0, afterBytes: 0, lostBytes: 0 };
 
 export interface Loss {
   readonly bucket: string;
@@ -28,13 +28,15 @@ export class Losses {
     if (after !== undefined) counts.after += 1;
     if (before === undefined) return;
     counts.before += 1;
-    if (before !== after && (after === undefined || hashesOf(before) !== hashesOf(after))) counts.lost += 1;
+    if (before === after || (after !== undefined && hashesOf(before) === hashesOf(after))) return;
+    counts.lost += 1;
+    counts.lostBytes += before.sizeBytes;
   }
 
   /** The buckets that have lost at least half of their files. The largest loss comes first. */
   large(): readonly Loss[] {
     return [...this.#buckets]
-      .filter(([, { before, lost }]) => lost > 0 && 2 * lost >= before)
+      .filter(([, counts]) => isLarge(counts))
       .map(([bucket, { before, after, lost, beforeBytes, afterBytes }]) => ({
         bucket,
         before,
@@ -43,6 +45,11 @@ export class Losses {
       }))
       .sort((a, b) => b.lost - a.lost);
   }
+}
+
+function isLarge({ before, after, lost, beforeBytes, lostBytes }: typeof NO_FILES): boolean {
+  const isOneSmallEdit = lost === 1 && after >= before && 2 * lostBytes < beforeBytes;
+  return lost > 0 && 2 * lost >= before && !isOneSmallEdit;
 }
 
 /** The reason of the pin on the generation before these losses. */

@@ -57,7 +57,7 @@ describe.if(LONG)("qdfs backup --to", () => {
     expect(await backup(...ofOld)).toMatchObject([{ changedFiles: 0, addedBytes: 0 }]);
     await putText(old, "/other/b", "c");
     expect(await backup(...ofOld)).toMatchObject([{ changedFiles: 1, addedBytes: 1 }]);
-    expect((await backup("--list", to)).map(({ pinned }) => pinned !== null)).toEqual([true, false, false, false]);
+    expect((await backup("--list", to)).map(({ pinned }) => pinned !== null)).toEqual([true, false, true, false]);
   });
 
   test("a bucket of another store is a target, and one of the same store is not", async () => {

@@ -137,7 +137,7 @@ test.each(LONG ? [true, false] : [true])("damage is found, and the next run is i
 test.if(LONG)("an expiry without a backup makes room on a full target", async () => {
   const { target, ...site } = await openSite();
   for (let run = 0; run < 9; run++) {
-    await site.save({ keepMs: 3_600_000 });
+    await site.save({ keepMs: 3_600_000, exempts: ["/"] });
     await site.put("/a", `${run}`);
   }
   const capacity = target.names("packs/").length;

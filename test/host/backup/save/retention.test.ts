@@ -76,6 +76,8 @@ test.each([
   ["a dump that becomes empty", "a b c d 0", [1, 4]],
   ["a bucket whose routine has ended", "a b c c c c c d", [1, 7]],
   ["a small bucket that is renamed and encrypted", "aa-- aa-- --bb", [2]],
+  ["an edit of the smaller of two files", "a0 ab", []],
+  ["the replacement of the larger of two files", "a0 b0", [1]],
   ["less than half being replaced", "aaaaaaaaaa bbbbaaaaaa", []],
   ["half being replaced or gone", "aaaaaaaaaa bbb--aaaaa", [1]],
 ])("the generations that are pinned by %s", (_, history, expected) => {
