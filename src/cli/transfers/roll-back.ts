@@ -2,14 +2,16 @@
 import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
 import type { RestoreResult } from "../../client/types.ts";
-import { type Exit, QdfsError } from "../../core/base/errors.ts";
+import { type Exit, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { typedName } from "../../core/base/path.ts";
-import { isMarker } from "../../core/base/register-name.ts";
+import { isMarker, markerOf } from "../../core/base/register-name.ts";
 import { formatFiles, isoTime } from "../../core/base/units.ts";
 import { storedId } from "../../frontends/buckets/versions.ts";
 import { refuseAmbiguous } from "../../frontends/past/coverage.ts";
 import { losesPublicAcl, type Reversal, reverse } from "../../frontends/past/old-version.ts";
+import { damageOf } from "../../frontends/past/readable.ts";
+import { requireRestorable, unreadable } from "../../frontends/past/restorable.ts";
 import { type NewFile, RollbackPlan, type Step } from "../../frontends/past/rollback-plan.ts";
 import { author } from "../../host/local/author.ts";
 import { refuseMissing } from "../../host/sync/existence.ts";
@@ -23,6 +25,7 @@ export interface RollbackOptions {
   readonly deletes: boolean;
   readonly dryRun: boolean;
   readonly force: boolean;
+  readonly noVerify: boolean;
 }
 
 export class Rollback {
@@ -67,11 +70,33 @@ export class Rollback {
   }
 
   async #restoreTree(directory: Path, plan: RollbackPlan): Promise<void> {
-    await manyAtOnce(this.#output, directory, plan.steps(), (step) => this.#take(step));
+    const suspects = await this.#reportedDamaged(directory);
+    await manyAtOnce(this.#output, directory, plan.steps(), (step) => {
+      if (step.kind !== "uncertain") suspects.delete(step.path);
+      return this.#take(step);
+    });
+    for (const path of suspects) await this.#checkUnchanged(path);
     const { incomplete } = plan.listing;
     if (incomplete !== "")
       this.#report.fail(directory, new QdfsError("CLUSTER_WAITING", `the listing is incomplete: ${incomplete}`));
     else if (plan.isEmpty) await refuseMissing(this.#client, directory);
+  }
+
+  /** Reading all unchanged files would make a small undo as slow as a scrub, so only those that an alarm names are read. */
+  async #reportedDamaged(directory: Path): Promise<Set<Path>> {
+    const status = this.#options.noVerify ? undefined : await this.#client.status().catch(ignoreFailure);
+    const named = (status?.raised ?? []).flatMap(({ alarm }) => (alarm.kind === "corrupt" ? (alarm.paths ?? []) : []));
+    return new Set(named.filter((path) => path === directory || path.startsWith(markerOf(directory))));
+  }
+
+  async #checkUnchanged(path: Path): Promise<void> {
+    const { past, now, changed } = await this.#client.pastFile(path, this.#moment.atMs);
+    if (past === undefined || now === undefined) return;
+    const damage = await damageOf(this.#client, path, now.version);
+    if (damage === undefined) return;
+    // If the same content was uploaded again since, the version of that time may be intact.
+    if (changed?.earlier) await this.#take({ kind: "restore", path, earlier: changed.earlier, current: changed.current });
+    else this.#report.fail(path, unreadable(path, now.version, damage));
   }
 
   async #take(step: Step): Promise<void> {
@@ -83,7 +108,9 @@ export class Rollback {
 
   async #restore(reversal: Reversal): Promise<void> {
     const { path, earlier } = reversal;
-    if (this.#options.dryRun)
+    const { dryRun, noVerify } = this.#options;
+    await requireRestorable(this.#moment.store, path, earlier, !dryRun && !noVerify);
+    if (dryRun)
       this.#output.row({ path, restored: earlier.version, dryRun: true }, `would restore ${typedName(path)}@${earlier.version}`);
     else await sayRestored(this.#client, this.#output, await reverse(this.#client, reversal, author()));
     if (losesPublicAcl(reversal)) this.#output.warning(`${typedName(path)}: its public ACL is not restored`, { notPublic: path });

@@ -4,6 +4,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAddress } from "../base/units.ts";
+import { type BackupStatus, newestBackup } from "../cluster/health/backup-status.ts";
 import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
@@ -145,7 +146,7 @@ function formatThin({ path, copies, n, lacking }: ThinFile): string {
  * Repair cannot help here. All copies are damaged, or disks were lost, or restored from snapshots that were taken while the file
  * was written (P39).
  */
-function lostFiles({ files, lost = [], status }: Observations): readonly DoctorFinding[] {
+function lostFiles({ files, lost = [], status, backups = [] }: Observations): readonly DoctorFinding[] {
   const listed = (files?.thin ?? []).flatMap(({ path, lostVersion }) =>
     lostVersion === undefined ? [] : [{ path, version: lostVersion, isCurrent: true }],
   );
@@ -163,6 +164,7 @@ function lostFiles({ files, lost = [], status }: Observations): readonly DoctorF
     ? ["qdfs scrub --until-done   # after you have removed the cause of the read errors"]
     : [
         "qdfs scrub --until-done   # first: it takes back intact chunk files, also those that you copy from a backup",
+        ...restoreHints(all, backups),
         ...discards,
       ];
   const rest = { count: all.length, examples: all.map(nameOf), fix };
@@ -170,6 +172,19 @@ function lostFiles({ files, lost = [], status }: Observations): readonly DoctorF
   const why = mayReturn ? "no DataNode can read an intact copy now" : "no DataNode has an intact copy";
   if (current > 0) return [finding("lost-chunks", "critical", `${formatFiles(current)} cannot be read: ${why}`, rest)];
   return [finding("lost-versions", "warning", `${formatMany(all.length, "old version")} cannot be read: ${why}`, rest)];
+}
+
+/** A backup without a success counts too, because an unreadable file makes every run incomplete. */
+function restoreHints(lost: readonly LostVersion[], backups: readonly BackupStatus[]): readonly string[] {
+  const backup = newestBackup(backups) ?? backups[0];
+  if (backup === undefined) return [];
+  const hints = lost.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, isCurrent }) => {
+    const command = shellCommand`qdfs restore-backup --from ${backup.target} --backup-key FILE ${path}`;
+    return isCurrent
+      ? `${command}   # repairs the file, if the backup has this content`
+      : `${command} --into /recovered   # copies the versions that the backup has`;
+  });
+  return [...new Set(hints)];
 }
 
 function thinFiles({ files }: Observations): readonly DoctorFinding[] {

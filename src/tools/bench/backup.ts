@@ -130,7 +130,7 @@ async function fill({ client }: Server, local: string | undefined, sizes: readon
   });
 }
 
-/** Measures a first backup of files with these sizes, and then either a restore or a backup after a change. */
+/** Measures a first backup of files with these sizes, optionally a backup after a change, a restore, and `--adopt`. */
 async function compare(
   scratch: Scratch,
   { time, restic }: Programs,
@@ -183,13 +183,13 @@ async function compare(
     await fill(server, filesDir, sizes, 100);
     await measure("1 % changed", "qdfs", "backup", "--to", at("qdfs"));
     await measure("1 % changed", "restic", "backup", at("files"));
-  } else {
-    await sourceStack.disposeAsync();
-    server = await startServer(scratch.setupOf("restored", BINARY, stack));
-    await measure("restore", "qdfs", "restore-backup", "--from", at("qdfs"));
-    await run(BINARY, "diff", at("files"), `qdfs:/${BUCKET}`);
-    await measure("restore", "restic", "restore", "latest", "--target", at("restored"));
   }
+  await sourceStack.disposeAsync();
+  server = await startServer(scratch.setupOf(`restored-after-${second}`, BINARY, stack));
+  await measure("restore", "qdfs", "restore-backup", "--from", at("qdfs"));
+  if (filesDir !== undefined) await run(BINARY, "diff", filesDir, `qdfs:/${BUCKET}`);
+  await measure("restore", "restic", "restore", "latest", "--target", at("restored"));
+  await measure("--adopt", "qdfs", "backup", "--to", at("qdfs"), "--adopt");
   const total = formatSize(sizes.reduce((sum, size) => sum + size, 0));
   const blocks = [[`This run has ${formatFiles(sizes.length)} with ${total} of random bytes:`], markdownTable(TITLES, rows)];
   process.stdout.write(`${joinBlocks(blocks)}\n`);

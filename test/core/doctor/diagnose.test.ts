@@ -5,6 +5,7 @@ import type { AccessRole } from "../../../src/core/base/ids.ts";
 import { NO_ADDRESS } from "../../../src/core/cluster/map/map.ts";
 import { backupAge } from "../../../src/core/doctor/backup.ts";
 import { STANDSTILL_MS } from "../../../src/core/doctor/changes.ts";
+import { copyFindings } from "../../../src/core/doctor/copies.ts";
 import { diagnose, isHealthy } from "../../../src/core/doctor/diagnose.ts";
 import { exposures, outcomeOf } from "../../../src/core/doctor/exposure.ts";
 import type { DoctorFinding } from "../../../src/core/doctor/finding.ts";
@@ -295,6 +296,10 @@ describe("the diagnosis", () => {
     const world = { files: { checked: 1, isAll: true, thin, sameNames: [] } };
     expect(found(world, "lost-chunks")).toMatchObject({ severity: "critical", examples: ["/big@7"] });
     expect(found(world, "lost-chunks").fix[1]).toStartWith("qdfs rm --discard 7 /big ");
+    const backups = [{ target: "/mnt/b", successAtMs: 1, ageMs: 1 }];
+    const { fix } = copyFindings({ ...observationsOf(world), backups }).find(({ kind }) => kind === "lost-chunks");
+    expect(fix[1]).toStartWith("qdfs restore-backup --from /mnt/b --backup-key FILE /big ");
+    expect(fix[2]).toStartWith("qdfs rm --discard 7 /big ");
     expect(kinds(world)).not.toContain("thin-files");
   });
 

@@ -1,8 +1,11 @@
 /** Backup format 1 is released: this version and 0.5.0 verify, continue, expire and restore what the other has written. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
+import { until } from "../../support/patience.ts";
 import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../harness.ts";
 import { releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
@@ -43,4 +46,39 @@ test.if(LONG).each(["0.5.0", "this version"])("a backup that %s began is continu
   expect(await Promise.all(small.map(text))).toEqual(["first", "second", "later", "first"]);
   expect(JSON.stringify(await restored.rows(["user", "ls"]))).toContain("anna");
   expect(JSON.stringify(await restored.rows(["bucket", "ls"]))).toContain(String(2 ** 30));
+});
+
+test.if(LONG).each([
+  ["this version", "0.5.0", ["--verify", "--to"]],
+  ["this version", "0.5.0", ["--expire", "--to"]],
+  ["0.5.0", "this version", ["--to"]],
+  ["this version", "this version", ["--to"]],
+])("after %s was killed inside a large file, %s continues with %j, and 0.5.0 restores it", async (first, second, actions) => {
+  const binaries = { "0.5.0": releaseOf(SIXTH_RELEASE.commit), "this version": builtBinary() };
+  using dir = scratch();
+  const [target, local] = [join(dir.path, "backup"), join(dir.path, "large")];
+  const backup = [target, "--backup-key", join(dir.path, "key")];
+  const namesLike = (pattern) => readdirSync(target, { recursive: true }).filter((name) => pattern.test(name));
+  const [journal, pack] = [/^lists\/0{8}-\w+\/\d+$/, /^packs\/\w+$/];
+  const content = randomBytes(150 * 2 ** 20);
+  await Bun.write(local, content);
+  await using store = await startCluster({ ...ONE, binary: binaries["0.5.0"] });
+  await store.ok(["backup", "--init", "--to", ...backup]);
+  await store.ok(["put", local, "/photos/large"]);
+
+  await using run = Bun.spawn([binaries[first], "backup", "--to", ...backup], { env: store.env, stdout: "ignore" });
+  await until(() => namesLike(first === "0.5.0" ? pack : journal).length > 0);
+  run.kill("SIGKILL");
+  await run.exited;
+  expect(namesLike(/^generations\/./)).toHaveLength(1);
+  const left = namesLike(pack);
+  for (const action of actions) {
+    const { exit, stderr } = await runCommand(binaries[second], ["backup", action, ...backup], { env: store.env });
+    expect(exit, stderr).toBe(0);
+    if (action === "--expire") expect([namesLike(journal), namesLike(pack)]).toEqual([[], []]);
+  }
+  if (first === second) expect(namesLike(pack).some((name) => left.includes(name))).toBe(true);
+  expect(namesLike(journal)).toEqual([]);
+  await store.ok(["restore-backup", "--from", ...backup, "/photos", "--into", "/again"]);
+  expect(content.equals((await store.run(["cat", "/again/large"])).stdout)).toBe(true);
 });

@@ -6,7 +6,8 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
 import { directoriesAbove, isMarker } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry, Version } from "../../../core/wire/messages.ts";
+import { requireRestorable } from "../../../frontends/past/restorable.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
@@ -24,7 +25,8 @@ export class RestoreCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Makes an earlier version current again, by copying it to a new version, so nothing is lost. Without @V, it undeletes a
-      file from the trash.
+      file from the trash. It first reads the version, and refuses one that is damaged or that a lifecycle rule would delete
+      again at once.
 
       With -r, it undeletes every deleted file below a directory. With -r and --at, it rolls every file below the directory back
       to that point in time. Files that were created later stay, unless you add --delete. To resume after an interruption, run
@@ -52,6 +54,7 @@ export class RestoreCommand extends ClientCommand {
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "with --at, only print what would be done" });
   readonly force = Option.Boolean("--force", false, { description: "with --delete, delete even if history is missing" });
   readonly moved = Option.Boolean("--moved", false, { description: "with -r, also restore the old names of moved files" });
+  readonly noVerify = Option.Boolean("--no-verify", false, { description: "do not read the content first, which is faster" });
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   protected override readonly mutates = true;
@@ -77,9 +80,10 @@ export class RestoreCommand extends ClientCommand {
         return await forEachItem(output, found, (file) => rollback.file(file, FOR_DIRECTORIES));
       }
       const files = await expanded(client, wanted, (directory, _, { version }) => restorable(client, directory, version !== 0));
+      const restoreOne = await restorer(client, output, !this.noVerify);
       return await forEachItem(output, files, async ({ path, version }) => {
         try {
-          await restoreOne(client, output, { path, version });
+          await restoreOne({ path, version });
         } catch (error) {
           if (codeOf(error) !== "NOT_FOUND" || !(await isDeletedDirectory(client, path))) throw error;
           throw new QdfsError("BAD_USAGE", `${path} was a directory: ${FOR_DIRECTORIES}`, { path });
@@ -98,9 +102,10 @@ export class RestoreCommand extends ClientCommand {
         return await rollback.trees(found.map(({ path }) => path));
       }
       const report = new BatchReport(output);
+      const restoreOne = await restorer(client, output, !this.noVerify);
       const locations = (directory: Path) => withDirectories(restorable(client, directory, false, this.moved));
       for (const { path } of await expanded(client, wanted, locations))
-        await restoreTrash(client, output, report, path, this.moved);
+        await restoreTrash(client, output, report, path, this.moved, restoreOne);
       output.notice(`${formatFiles(report.done)} restored`);
       return report.finish();
     });
@@ -132,6 +137,7 @@ async function restoreTrash(
   report: BatchReport,
   directory: Path,
   withMoved: boolean,
+  restoreOne: RestoreOne,
 ): Promise<void> {
   const takesMoved = withMoved || (await hasOnlyOldNames(client, directory));
   const trash = client.trash(directory, { withMoved: true });
@@ -142,9 +148,7 @@ async function restoreTrash(
       else skipped += 1;
     }
   }
-  await manyAtOnce(output, directory, chosen(), ({ path }) =>
-    attemptAny(report, path, () => restoreOne(client, output, { path, version: 0 })),
-  );
+  await manyAtOnce(output, directory, chosen(), ({ path }) => attemptAny(report, path, () => restoreOne({ path, version: 0 })));
   sayIncomplete(output, trash);
   if (skipped > 0) output.notice(`skipped the old names of moved files (${formatCount(skipped)}); add --moved to restore them`);
   if (report.isEmpty) throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
@@ -157,7 +161,26 @@ async function hasOnlyOldNames(client: Client, directory: Path): Promise<boolean
   return true;
 }
 
-async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {
-  const restoring = ({ path, version }: TypedFile) => client.restore(path, version, { by: author() });
-  await sayRestored(client, output, await onVersion(client, output, file, restoring, FOR_DIRECTORIES));
+type RestoreOne = (file: TypedFile) => Promise<void>;
+
+async function restorer(client: Client, output: Output, verifies: boolean): Promise<RestoreOne> {
+  const [{ Buckets }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/buckets/buckets.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  const store = { client, buckets: new Buckets(client, realRuntime("quiet")) };
+  const restoring = async ({ path, version }: TypedFile) => {
+    const source = await ifFound(sourceOf(client, path, version));
+    if (source !== undefined) await requireRestorable(store, path, source, verifies);
+    return await client.restore(path, version, { by: author() });
+  };
+  return async (file) => await sayRestored(client, output, await onVersion(client, output, file, restoring, FOR_DIRECTORIES));
+}
+
+/** The version that would be restored. If there is none, `Client.restore` explains why. */
+async function sourceOf(client: Client, path: Path, version: number): Promise<Version | undefined> {
+  if (version !== 0) return await client.head(path, { version });
+  const [current, previous] = await client.versions(path, { limit: 2 });
+  if (!current?.tombstone) return undefined;
+  return previous?.tombstone ? (await client.versions(path)).find(({ tombstone }) => !tombstone) : previous;
 }

@@ -10,6 +10,7 @@ import { countsOldVersions } from "../../../core/cluster/retention/mirror-keep.t
 import { bucketOf, isBucketName } from "../../buckets/bucket-name.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, lastContent, storedId } from "../../buckets/versions.ts";
+import { requireRestorable } from "../../past/restorable.ts";
 import { PUBLIC_ACL, TAGGING } from "../../s3-protocol/attributes.ts";
 import { isPublicObject } from "../../s3-protocol/canned-acl.ts";
 import type { Removed } from "../models/model.ts";
@@ -103,6 +104,7 @@ export async function restore(unchecked: UncheckedRequest, path: string, version
   await permitInherited(request, source, { path, version: source.version }, onObject("PutObject", path));
   const write = await ObjectWrite.begin(request, WRITE_RULES.consoleRestore, path);
   await write.requireRoom(source.sizeBytes);
+  await requireRestorable(request, path, source);
   // Exactly the version that was permitted is restored. A file from the trash stays if somebody has written it meanwhile.
   const restored = await request.client.restore(path, source.version, {
     by: request.by,

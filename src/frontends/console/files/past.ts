@@ -15,6 +15,7 @@ import { ObjectWrite, refuseIfCopy, WRITE_RULES } from "../../buckets/object-wri
 import { storedId } from "../../buckets/versions.ts";
 import { coverageOf, refuseAmbiguous } from "../../past/coverage.ts";
 import { losesPublicAcl, privateHeaders, reverse } from "../../past/old-version.ts";
+import { requireRestorable } from "../../past/restorable.ts";
 import { RollbackPlan } from "../../past/rollback-plan.ts";
 import type { Entry, Folder } from "../models/model.ts";
 import type { RollbackPreview } from "../models/past-model.ts";
@@ -156,6 +157,7 @@ export async function rollBack(unchecked: UncheckedRequest, path: string, seen: 
   if (!current.tombstone) await refuseLoss(request, path, current);
   const write = await ObjectWrite.begin(request, WRITE_RULES.consoleRestore, path);
   await write.requireRoom(earlier.sizeBytes);
+  await requireRestorable(request, path, earlier);
   await applyDefaultLock(request, write, await reverse(request.client, reversal, request.by));
 }
 
