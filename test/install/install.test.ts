@@ -28,6 +28,7 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { LONG } from "../support/long.ts";
+import { chunkRoutes } from "./chunk-routes.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
@@ -164,7 +165,9 @@ describe.if(LONG)("installation", () => {
       const secrets = await server.run(guide("single"));
       const key = { accessKey: variable(secrets, "QDFS_S3_ACCESS_KEY"), secretKey: variable(secrets, "QDFS_S3_SECRET_KEY") };
       await server.run("qdfs bucket create photos --wait 1m");
-      await eventually(() => network.run(putObjects({ url: "http://10.0.0.1:9000/photos", ...key })));
+      const bucket = { url: "http://10.0.0.1:9000/photos", ...key };
+      await eventually(() => network.run(putObjects(bucket)));
+      expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "file", get: "file" });
       expect(await server.run("journalctl")).not.toContain(key.secretKey);
 
       await server.run(block("docs/operations/backup.md", "packaged-backup"));
@@ -243,6 +246,9 @@ describe.if(LONG)("installation", () => {
       await eventually(() => network.run(putObjects(bucketAt(3))));
       for (const text of [secret.trim(), key.secretKey]) expect(await first.run("journalctl")).not.toContain(text);
       await first.run("! runuser -u nobody cat /etc/qdfs/cluster-secret");
+
+      // RestrictSUIDSGID forbids openat2, without which a gateway could wait for a hung disk.
+      expect(await chunkRoutes(network, bucketAt(1), scratch)).toEqual({ put: "socket", get: "socket" });
 
       await third.run("systemctl stop qdfs-server");
       await network.run(getObjects(bucketAt(1)));
@@ -385,6 +391,7 @@ describe.if(LONG)("installation", () => {
       await container.exec(minio.healthcheck.test.slice(1)).ok();
       await container.run("mc alias set own http://localhost:9000 key secret && mc ready own");
       expect(await container.exec(["mc", "rb", "local/uploads"]).ended).toBe(2);
+      expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "file", get: "file" });
       expect(await network.run("curl -sS -i --noproxy '*' --compressed http://10.0.0.1:9001")).toContain("text/html");
     });
 
@@ -457,6 +464,7 @@ describe.if(LONG)("installation", () => {
       }
       await network.run(putObjects(bucket));
       expect(await second.run("qdfs nodes --json | wc -l")).toBe("6\n");
+      expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "socket", get: "file" });
       await first.stop("KILL");
       await network.run(getObjects({ ...bucket, url: bucket.url.replace("0.1:", "0.3:") }));
       expect(await third.stop()).toBe(0);

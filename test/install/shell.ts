@@ -92,7 +92,8 @@ function curl({ accessKey, secretKey, sessionToken }: Bucket): string {
   return `curl -sS --fail-with-body --noproxy '*' --max-time 60 ${signed}${token}`;
 }
 
-export const putObjects = (bucket: Bucket) =>
-  REAL_FILES.map((file) => `${curl(bucket)} -T ${file} ${bucket.url}${file}`).join("\n");
-export const getObjects = (bucket: Bucket) =>
-  REAL_FILES.map((file) => `${curl(bucket)} ${bucket.url}${file} | cmp - ${file}`).join("\n");
+export const putObject = (bucket: Bucket, file: string) => `${curl(bucket)} -T ${file} ${bucket.url}${file}`;
+export const getObject = (bucket: Bucket, file: string) => `${curl(bucket)} ${bucket.url}${file} | cmp - ${file}`;
+
+export const putObjects = (bucket: Bucket) => REAL_FILES.map((file) => putObject(bucket, file)).join("\n");
+export const getObjects = (bucket: Bucket) => REAL_FILES.map((file) => getObject(bucket, file)).join("\n");

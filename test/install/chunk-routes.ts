@@ -1,0 +1,28 @@
+/** Finds out whether a sandbox lets a gateway use the chunk files of its machine. If not, it silently uses sockets. */
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { MIB } from "../../src/core/limits.ts";
+import type { Network } from "./containers.ts";
+import { type Bucket, getObject, putObject, Running } from "./shell.ts";
+
+const SIZE_BYTES = 32 * MIB;
+
+type Route = "file" | "socket";
+
+/** Puts and gets a large object at the first host, and judges by the bytes that this host's network interfaces receive. */
+export async function chunkRoutes(network: Network, bucket: Bucket, scratch: string): Promise<Record<"put" | "get", Route>> {
+  const file = join(scratch, "large");
+  writeFileSync(file, randomBytes(SIZE_BYTES));
+  const receivedBytes = async (): Promise<number> => {
+    const counters = await new Running(["nsenter", `--net=${network.pathOf(1)}`, "cat", "/proc/net/dev"]).ok();
+    return [...counters.matchAll(/: *(\d+)/g)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+  };
+  const routeOf = async (command: string, fromClientBytes: number): Promise<Route> => {
+    await network.run(command); // a gateway stages chunks only after its DataNode has accepted one
+    const beforeBytes = await receivedBytes();
+    await network.run(command);
+    return (await receivedBytes()) - beforeBytes - fromClientBytes < SIZE_BYTES / 2 ? "file" : "socket";
+  };
+  return { put: await routeOf(putObject(bucket, file), SIZE_BYTES), get: await routeOf(getObject(bucket, file), 0) };
+}
