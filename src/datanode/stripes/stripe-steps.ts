@@ -173,7 +173,9 @@ export class StripeSteps {
       const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
       this.movedBytes += moved?.length ?? 0;
       if (moved !== undefined) return moved;
-      encoding ??= this.#read(row, recorded, allocate).then((bytes) => encodeStripe(bytes, stripe, { allocate }));
+      // The read has verified the bytes, and only the shards are used, so the chunk is not hashed again.
+      const options = { allocate, digest: stripe.digest, checksum: stripe.checksum };
+      encoding ??= this.#read(row, recorded, allocate).then((bytes) => encodeStripe(bytes, stripe, options));
       const rebuilt = (await encoding).shards[place];
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;

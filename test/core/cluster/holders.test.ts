@@ -63,6 +63,14 @@ describe("holders", () => {
     expect(placesOf(withNode(down, 2, { standing: Standing.DEAD }), 1)).toBe(placesOf(map, 1));
   });
 
+  test.each(["aaaaaa", "aabbcc"])("of %s keep their shards when a failed disk is replaced", (hosts) => {
+    const map = coded(hosts);
+    const vacated = withNode(map, 1, { state: NodeState.DOWN, vacated: nodeOf(1).grpc });
+    expect(movesOf(map, vacated)).toEqual([]);
+    const joined = changed(vacated, { nodes: [...vacated.nodes, onHost(7, "a")] });
+    expect(movesOf(map, withNode(joined, 1, { standing: Standing.DEAD }))).toEqual(Array(1024).fill([1, 7]));
+  });
+
   test.each([Standing.DRAINING, Standing.REPLACED, Standing.DEAD])(
     "lose their places with standing %d, and get them back",
     (standing) => {

@@ -53,8 +53,16 @@ export function withHolders(map: ClusterMap, before?: ClusterMap): ClusterMap {
 
 /** A fingerprint of everything that the choice of holders depends on, besides the erasure code and the current holders. */
 function basisOf(map: ClusterMap): string {
-  const nodes = map.nodes.map((node) => [node.number, node.zone, node.hostId, node.weight, standingOf(node), isSteady(node)]);
+  const nodes = map.nodes.map((node) => [node.number, node.zone, node.hostId, node.weight, holderStanding(node), isSteady(node)]);
   return JSON.stringify([map.partitions.length, map.policy.n, promisedCopies(map), nodes]);
+}
+
+/**
+ * `qdfs replace` lets the new disk join before it declares the old one dead. The old one must give up its positions first.
+ * Otherwise the new disk would take those of healthy disks, whose shards would have to move in addition to the rebuild.
+ */
+function holderStanding(node: Node): Standing {
+  return node.vacated && standingOf(node) === Standing.MEMBER ? Standing.REPLACED : standingOf(node);
 }
 
 function isSteady({ state, held }: Node): boolean {
@@ -72,7 +80,7 @@ function candidatesOf({ nodes }: ClusterMap): readonly Candidate[] {
     .filter((node) => standingOf(node) === Standing.MEMBER || standingOf(node) === Standing.REPLACED)
     .map((node) => ({
       node,
-      isMember: standingOf(node) === Standing.MEMBER,
+      isMember: holderStanding(node) === Standing.MEMBER,
       isSteady: isSteady(node),
       zone: tallyOf(node, "zone"),
       host: tallyOf(node, "host"),
