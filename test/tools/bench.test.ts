@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../src/core/base/errors.ts";
+import { DiskModel, HARD_DISK, STATE_BYTES } from "../../src/tools/bench/disks/model.ts";
 import { longestGapMs } from "../../src/tools/bench/faults.ts";
 import { Figures } from "../../src/tools/bench/figures.ts";
 import { applyLoad, putAndGet, valuesOf } from "../../src/tools/bench/load.ts";
@@ -41,6 +42,7 @@ test("the README gets its fixed rows, and the row in which qdfs is furthest behi
   const headlines = (ours: number) => {
     const parts = {
       container: figuresOf({ "put 4 KiB, 32 at a time": [3000, 1000], other: [ours + 1, 10] }).comparison("rates"),
+      hdd: figuresOf({ faster: [2, 1] }).comparison("rates"),
       cluster: figuresOf({ worst: [ours, 10] }).comparison("rates"),
       jobs: figuresOf({ "no speed": [1, 0.11] }).table(),
     };
@@ -58,6 +60,18 @@ test("the README gets its fixed rows, and the row in which qdfs is furthest behi
 test("each section has a part of the manual, which names its command", () => {
   for (const [name, { page = PERFORMANCE_PAGE }] of SECTIONS)
     expect(partOf(read(page), partName(name)).join(" ")).toContain(`npm run bench -- --only ${name}`);
+});
+
+test("a modelled disk charges for bytes, flushes and distant requests, once it has a kind", () => {
+  const state = new Uint8Array(STATE_BYTES);
+  const [served, watched] = [new DiskModel(state), new DiskModel(state)];
+  expect(served.flush() + served.transfer("write", 0, 150_000)).toBe(0);
+  watched.kind = HARD_DISK;
+  expect(served.transfer("read", 150_000, 150_000)).toBe(1);
+  expect(served.transfer("read", 1e9, 150_000)).toBe(9);
+  expect(served.transfer("write", 0, 150_000)).toBe(3);
+  expect(served.flush()).toBe(10);
+  expect([watched.flushes, watched.seeks]).toEqual([2, 2]);
 });
 
 test("a wait counts from the fault, and ends when the node is back", () => {

@@ -82,13 +82,27 @@ const TICK_MS = 10;
 
 /** The CPU time that the processes have used, in user and in kernel mode. */
 export function processorMs(pids: readonly number[]): number {
-  const ticks = pids.flatMap((pid) =>
-    readFileSync(`/proc/${pid}/stat`, "utf8")
-      .replace(/^.*\) /s, "")
-      .split(" ")
-      .slice(11, 13),
+  return pids.reduce((sum, pid) => sum + usedMsOf(`/proc/${pid}`), 0);
+}
+
+/** The CPU time that each thread of the processes has used. */
+export function threadTimes(pids: readonly number[]): readonly { pid: number; thread: string; usedMs: number }[] {
+  return pids.flatMap((pid) =>
+    readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+      try {
+        return { pid, thread, usedMs: usedMsOf(`/proc/${pid}/task/${thread}`) };
+      } catch {
+        return []; // the thread has ended
+      }
+    }),
   );
-  return TICK_MS * ticks.reduce((sum, each) => sum + Number(each), 0);
+}
+
+function usedMsOf(directory: string): number {
+  const fields = readFileSync(`${directory}/stat`, "utf8")
+    .replace(/^.*\) /s, "")
+    .split(" ");
+  return TICK_MS * (Number(fields[11]) + Number(fields[12]));
 }
 
 /** Disk usage of a directory in allocated bytes. `du` complains about files that vanish meanwhile, but counts the rest. */

@@ -12,20 +12,21 @@ import { SECTIONS } from "./sections/index.ts";
 
 /** Marks a process that has been started in namespaces of its own. */
 const MOVED_ENV = "QDFS_BENCH_MOVED";
-const QUICK: Readonly<Record<Setting, number>> = { rounds: 1, seconds: 0.2, objects: 200 };
+const QUICK: Readonly<Record<Setting, number>> = { rounds: 1, seconds: 0.2, objects: 200, mib: 32 };
 
 type Flags = Readonly<Partial<Record<Setting, string>> & Record<"quick" | "print", boolean>>;
 
 const wordsOf = (settings: object): readonly string[] =>
   Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
 
-const USAGE = `npm run bench -- [--only SECTION,…] [--rounds N] [--seconds S] [--objects N] [--print] [--quick]
+const USAGE = `npm run bench -- [--only SECTION,…] [--rounds N] [--seconds S] [--objects N] [--mib N] [--print] [--quick]
 Measures each section, prints its tables, and writes them into the manual and the README.
-It needs Linux, a quiet machine and 20 GB in build/. Programs that are not on the PATH are installed with micromamba.
+It needs Linux, a quiet machine and 40 GB in build/. Programs that are not on the PATH are installed with micromamba.
   --only SECTION,…  measure only these sections, and leave the other tables as they are
   --rounds N        the number of rounds, whose medians the tables show
   --seconds S       the duration of each load in a round
   --objects N       the number of objects or files
+  --mib N           the MiB of data on the disk that is rebuilt
   --print           only print the tables
   --quick           use tiny sizes to see whether everything works, and only print the tables
 
@@ -74,7 +75,7 @@ async function runInNamespaces(args: readonly string[]): Promise<void> {
 async function main(): Promise<Exit> {
   const [flag, text] = [{ type: "boolean", default: false }, { type: "string" }] as const;
   const { values: flags } = parseArgs({
-    options: { only: text, rounds: text, seconds: text, objects: text, print: flag, quick: flag, help: flag },
+    options: { only: text, rounds: text, seconds: text, objects: text, mib: text, print: flag, quick: flag, help: flag },
   });
   if (flags.help) {
     process.stdout.write(USAGE);

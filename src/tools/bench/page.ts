@@ -17,6 +17,7 @@ export const partName = (section: string): string => `figures of ${section}`;
 /** The rows that the README shows, whatever their result. */
 const HEADLINES = [
   { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB)/ },
+  { section: "hdd", where: "one server on a modelled hard disk", rows: /^put 100 KiB, 32/ },
   { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)/ },
   { section: "jobs", where: "one server", rows: /^`rclone copy`/ },
 ] as const;
@@ -55,5 +56,6 @@ export function headlinesOf(page: string): Block {
   );
   const [worst] = all.filter(({ ratio }) => ratio < 1).sort((a, b) => a.ratio - b.ratio);
   const shown = all.filter((row) => row.isFixed || row === worst).map(({ cells }) => cells);
-  return markdownTable(["through S3, with all servers and the client on one computer", ...COMPARED], shown);
+  const cores = /The machine had (\d+ cores)/.exec(page.replaceAll("\n", " "))?.[1];
+  return markdownTable([`through S3, with all servers and the client on one computer with ${cores}`, ...COMPARED], shown);
 }

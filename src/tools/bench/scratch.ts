@@ -31,7 +31,7 @@ export async function inScratch<Result>(work: (scratch: Scratch) => Promise<Resu
   const setupOf = (name: string, executable: string, stack: AsyncDisposableStack): Setup => {
     const [dataDir, logDir] = [join(data, name), join(logs, name)];
     rmSync(logDir, { recursive: true, force: true });
-    for (const path of [dataDir, logDir]) mkdirSync(path);
+    for (const path of [dataDir, logDir]) mkdirSync(path, { recursive: true });
     return { executable, dataDir, logDir, cleanup: stack };
   };
   // After a signal, the work fails because its servers end. The caller must not go on while the data is being removed.

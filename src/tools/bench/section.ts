@@ -3,7 +3,7 @@ import type { Block } from "../markdown.ts";
 import type { Scratch } from "./scratch.ts";
 import type { Program } from "./store.ts";
 
-export const SETTINGS = ["rounds", "seconds", "objects"] as const;
+export const SETTINGS = ["rounds", "seconds", "objects", "mib"] as const;
 export type Setting = (typeof SETTINGS)[number];
 
 export interface Section<Used extends Setting = never> {

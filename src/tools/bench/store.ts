@@ -50,6 +50,10 @@ export interface Cluster<Through extends Client = Client> {
   victim?(): Promise<{ readonly node: StorageNode; readonly client: Client }>;
 }
 
+export interface Restartable {
+  crashAndStart(): Promise<void>;
+}
+
 const READY_MS = 60_000;
 const POLL_MS = 100;
 

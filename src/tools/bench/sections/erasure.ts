@@ -1,6 +1,5 @@
 import { MIB } from "../../../core/limits.ts";
 import { BINARY } from "../../repository.ts";
-import { timed } from "../../show.ts";
 import { Figures } from "../figures.ts";
 import { applyLoad, type Load, prepare, putAndGet, titleOf, unitsOf } from "../load.ts";
 import { diskBytes, flushFileSystem, processorMs } from "../machine.ts";
@@ -67,7 +66,6 @@ async function measureLayout(
   note("bytes on disk for a byte, after the encoding", ((await diskBytes(dataDir)) - emptyBytes) / (preparedBytes + storedBytes));
   for (const load of GETS) await measure(load);
   if (!("loseDisk" in cluster)) return;
-  const { shardBytes, replace } = await cluster.loseDisk();
+  await cluster.loseDisk();
   await measure(GET, "with a disk missing, ");
-  note("rebuild of that disk, MiB of its shards per second", shardBytes / MIB / ((await timed(replace)).tookMs / 1000));
 }

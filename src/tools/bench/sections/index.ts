@@ -2,6 +2,7 @@ import type { Section } from "../section.ts";
 import { capacity } from "./capacity.ts";
 import { cluster } from "./cluster.ts";
 import { container } from "./container.ts";
+import { hdd, ssd } from "./disks.ts";
 import { erasure } from "./erasure.ts";
 import { failover } from "./failover.ts";
 import { history } from "./history.ts";
@@ -9,8 +10,28 @@ import { jobs } from "./jobs.ts";
 import { memory } from "./memory.ts";
 import { mirror } from "./mirror.ts";
 import { mounts } from "./mounts.ts";
+import { rebuild, recopy } from "./rebuild.ts";
 import { library, stores } from "./stores.ts";
+import { threads } from "./threads.ts";
 
 export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
-  Object.entries({ container, cluster, jobs, stores, library, erasure, memory, history, mirror, mounts, failover, capacity }),
+  Object.entries({
+    container,
+    hdd,
+    ssd,
+    cluster,
+    jobs,
+    stores,
+    library,
+    erasure,
+    recopy,
+    rebuild,
+    memory,
+    history,
+    mirror,
+    mounts,
+    failover,
+    capacity,
+    threads,
+  }),
 );

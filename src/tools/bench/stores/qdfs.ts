@@ -6,7 +6,7 @@ import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import { type Client, type Cluster, eventually, type Setup, type StorageNode, type Store } from "../store.ts";
+import type { Client, Cluster, Restartable, Setup, StorageNode, Store } from "../store.ts";
 
 export const qdfsThroughS3: Store<S3Client> = {
   name: "qdfs",
@@ -39,12 +39,8 @@ export async function startGateway(setup: Setup, servers: LocalCluster): Promise
   return { client: await openS3(`127.0.0.1:${port}`), pid: gateway.pid };
 }
 
-interface OneServer extends Cluster<S3Client> {
-  crashAndStart(): Promise<void>;
-}
-
 /** `qdfs server` with one directory. */
-export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<OneServer> {
+export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<Cluster<S3Client> & Restartable> {
   const [address, page] = [await freeAddress(), await freeAddress()];
   const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
   const server = new Daemon(setup, "server", args, ROOT_KEY);
@@ -54,17 +50,26 @@ export async function startOneServer(setup: Setup, flags: readonly string[], por
 export interface CodedCluster extends Cluster<S3Client> {
   /** Resolves when all chunks have been coded, and their copies are gone. */
   settle(): Promise<void>;
-  /** Permanently kills a DataNode. `replace` resolves when its shards have been rebuilt. */
-  loseDisk(): Promise<{ readonly shardBytes: number; readonly replace: () => Promise<void> }>;
+  /** Permanently kills a DataNode. */
+  loseDisk(): Promise<void>;
 }
 
-type StorageStatus = NonNullable<Awaited<ReturnType<Library["status"]>>["storage"]>;
+type Status = Awaited<ReturnType<Library["status"]>>;
 
-const CODE = { k: 4, m: 2 };
+export const CODE = { k: 4, m: 2 };
 const SETTLE_MS = 10 * 60_000;
 const POLL_MS = 250;
 /** The status reflects a put only after the next heartbeats, which arrive within this time. */
-const REPORT_MS = 2000;
+export const REPORT_MS = 2000;
+
+export async function untilStatus(library: Library, isDone: (status: Status) => boolean): Promise<void> {
+  for (const endMs = performance.now() + SETTLE_MS; ; await Bun.sleep(POLL_MS)) {
+    const status = await library.status();
+    if (isDone(status)) return;
+    if (performance.now() > endMs)
+      throw new Error(`the data is not in place: ${JSON.stringify([status.storage, status.rebalance])}`);
+  }
+}
 
 /** Six DataNodes with 4+2, through S3. */
 export async function startCoded(setup: Setup, options: { readonly directShards: boolean }): Promise<CodedCluster> {
@@ -73,29 +78,15 @@ export async function startCoded(setup: Setup, options: { readonly directShards:
   const library = await connect({ addresses: [servers.address], cacheDir: null });
   setup.cleanup.defer(() => library.close());
   await library.setStorage({ ...CODE, ...options, dropCopiesAfterMs: 0 });
-  const until = async (isDone: (storage: StorageStatus) => boolean): Promise<StorageStatus> => {
-    for (const endMs = performance.now() + SETTLE_MS; ; await Bun.sleep(POLL_MS)) {
-      const { storage } = await library.status();
-      if (storage && isDone(storage)) return storage;
-      if (performance.now() > endMs) throw new Error(`the shards are not in place: ${JSON.stringify(storage)}`);
-    }
-  };
   return {
     ...(await withGateway(setup, servers)),
     settle: async () => {
       await Bun.sleep(REPORT_MS);
-      await until(({ settled }) => settled);
+      await untilStatus(library, ({ storage }) => storage?.settled === true);
     },
     loseDisk: async () => {
-      const before = await until(({ settled }) => settled);
       await servers.node(0).stop();
       await servers.waitFor((status) => status.nodes.some(({ state }) => state === "down"));
-      const replace = async (): Promise<void> => {
-        await servers.addNode().start();
-        await eventually(() => servers.ok(["remove", "--dead", "dn-1"], { timeoutMs: SETTLE_MS }));
-        await until(({ current, moving, shardBytes }) => current && moving === 0 && shardBytes >= before.shardBytes);
-      };
-      return { shardBytes: before.shardBytes / nodes, replace };
     },
   };
 }
