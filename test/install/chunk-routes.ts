@@ -1,6 +1,4 @@
 /** Finds out whether a sandbox lets a gateway use the chunk files of its machine. If not, it silently uses sockets. */
-import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MIB } from "../../src/core/limits.ts";
 import type { Network } from "./containers.ts";
@@ -13,7 +11,8 @@ type Route = "file" | "socket";
 /** Puts and gets a large object at the first host, and judges by the bytes that this host's network interfaces receive. */
 export async function chunkRoutes(network: Network, bucket: Bucket, scratch: string): Promise<Record<"put" | "get", Route>> {
   const file = join(scratch, "large");
-  writeFileSync(file, randomBytes(SIZE_BYTES));
+  // Each put needs new bytes, because unchanged chunks are not stored again.
+  const put = `head -c ${SIZE_BYTES} /dev/urandom > ${file}; ${putObject(bucket, file)}`;
   const receivedBytes = async (): Promise<number> => {
     const counters = await new Running(["nsenter", `--net=${network.pathOf(1)}`, "cat", "/proc/net/dev"]).ok();
     return [...counters.matchAll(/: *(\d+)/g)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
@@ -24,5 +23,5 @@ export async function chunkRoutes(network: Network, bucket: Bucket, scratch: str
     await network.run(command);
     return (await receivedBytes()) - beforeBytes - fromClientBytes < SIZE_BYTES / 2 ? "file" : "socket";
   };
-  return { put: await routeOf(putObject(bucket, file), SIZE_BYTES), get: await routeOf(getObject(bucket, file), 0) };
+  return { put: await routeOf(put, SIZE_BYTES), get: await routeOf(getObject(bucket, file), 0) };
 }
