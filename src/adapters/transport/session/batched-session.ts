@@ -33,7 +33,7 @@ export const SESSION_IN_FLIGHT_MAX = 64 * KIB;
 /** A session is silent if a request is unanswered and nothing has arrived for this long. Others are then asked first. */
 export const SILENT_MS = 200;
 /** A request that waits for the disk of a live server may take this much longer than its time limit. */
-export const SLOW_DISK_GRACE_MS = 20_000;
+export const SLOW_DISK_GRACE_MS = 8_500;
 /** A session stops dialing an address after this many failures in a row (about 45 s) if no request needed it meanwhile. */
 const UNUSED_DIALS_MAX = 60;
 /** The weight of the latest answer in the smoothed latency. */
