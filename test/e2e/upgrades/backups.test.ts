@@ -14,6 +14,26 @@ setDefaultTimeout(2 * PATIENCE_MS);
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");
 
+test.if(LONG)("the period, exemptions and pins outlast a run of 0.5.0, which is not mistaken for a rollback", async () => {
+  const old = releaseOf(SIXTH_RELEASE.commit);
+  using dir = scratch();
+  await using store = await startCluster({ ...ONE, binary: old });
+  const env = { ...store.env, QDFS_BACKUP_CRON: "0 3 * * *" };
+  const run = (...args) => runCommand(builtBinary(), args, { env });
+  const backUp = async (...flags) => JSON.parse((await run("backup", "--to", dir.path, "--json", ...flags)).stdout.toString());
+  const write = (text) => Promise.all(["/cache/a", "/dumps/a"].map((path) => putText(store, path, text)));
+  await write("1");
+  await store.ok(["backup", "--to", dir.path, "--init", "--plain"]);
+  expect((await backUp("--adopt")).heldBack).toContain("no period yet");
+  await write("2");
+  const { pins } = await backUp("--keep", "365d", "--exempt", "cache");
+  expect(pins).toEqual([{ generation: 2, why: '1 of 1 file in "/dumps/" were deleted or replaced after it' }]);
+  expect(await store.rows(["backup", "--to", dir.path])).toMatchObject([{ pins }]);
+  expect(await backUp("--release", "2")).toMatchObject({ pins: [], heldBack: null });
+  expect((await run("backup", "--list", dir.path)).stderr).toContain('kept for 365 d; exempt from pins: "/cache/"');
+  expect((await run("doctor")).stdout.toString()).toContain('on the cron schedule "0 3 * * *"');
+});
+
 test.if(LONG).each(["0.5.0", "this version"])("a backup that %s began is continued and restored by the other", async (first) => {
   const binaries = [releaseOf(SIXTH_RELEASE.commit), builtBinary()];
   const [writer, reader] = first === "0.5.0" ? binaries : binaries.toReversed();

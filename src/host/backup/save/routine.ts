@@ -14,7 +14,7 @@ export interface JudgedLosses {
   readonly replacements: Replacement[];
 }
 
-/** The third regular replacement of a bucket is routine. So is the second, if it follows at once, and the first is still pinned. */
+/** The third regular replacement is routine. So is the second, if it follows at once, and the first is still pinned. */
 export function judgeLosses(
   losses: readonly Loss[],
   earlier: readonly Replacement[],
