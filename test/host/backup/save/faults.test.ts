@@ -26,7 +26,7 @@ async function forEachOperation(disturb) {
   const site = await openSite({ keyFile: newKey() });
   await site.put("/same", "same");
   for (let run = 0; run < 7; run++) {
-    await site.save();
+    await site.save({ exempts: ["/"] });
     await site.put("/changed", `${run}`);
   }
   await site.save();
