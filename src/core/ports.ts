@@ -141,6 +141,8 @@ export type SessionState = "ready" | "connecting" | "silent" | "unreachable";
 export interface Session {
   readonly address: string;
   readonly state: SessionState;
+  /** Whether the last attempt to connect was refused, which an overloaded peer does not do. */
+  readonly isRefused?: boolean;
   /** Requests sent and not yet answered. */
   readonly inFlight: number;
   /** Smoothed response time, ms; 0 until the first answer. */

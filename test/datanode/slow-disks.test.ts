@@ -1,5 +1,6 @@
 /** Replicas whose commits take seconds are waited for. Dead replicas, and a hung disk that is not needed, are not. */
 import { beforeAll, expect, test } from "bun:test";
+import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QUORUM_TIMEOUT_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/core/limits.ts";
@@ -76,4 +77,22 @@ test("after a slow transfer, requests outlast seconds of silence from all replic
   cluster.runtime.advance(7_000);
   silence(false);
   expect(await cluster.until(outcomes)).toEqual([undefined, undefined]);
+});
+
+test("after a slow transfer, a quorum that refuses connections is reported as soon as ever", async () => {
+  const requests: readonly ((client: Client) => Promise<unknown>)[] = [
+    (client) => client.put("/new", new Uint8Array(12_000).fill(4)),
+    (client) => client.put("/a", SMALL),
+    (client) => client.read("/a"),
+  ];
+  for (const request of requests) {
+    const { cluster, client, elapsedMs } = await slowCluster([], 0);
+    for (const number of [1, 2, 3]) cluster.disk(number).slowness = 3_000;
+    await cluster.until(client.put("/slow", new Uint8Array(12_000).fill(3)));
+    cluster.disk(1).slowness = 1;
+    for (const number of [2, 3]) cluster.crash(number);
+    const crashedMs = elapsedMs();
+    expect(await cluster.until(codeFrom(request(client)))).toMatch(/QUORUM_UNAVAILABLE|OUTCOME_UNKNOWN/);
+    expect(elapsedMs() - crashedMs).toBeLessThan(UNAVAILABLE_TIMEOUT_MS + 2 * QUORUM_TIMEOUT_MS);
+  }
 });

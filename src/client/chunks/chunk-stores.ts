@@ -363,6 +363,8 @@ export class ChunkStores {
       return result;
     } catch (error) {
       if (!signal.aborted) measured.failedAtMs = this.#runtime.clock.monotonicMs();
+      const isPrompt = this.#runtime.clock.monotonicMs() - startedMs < HEDGE_MS;
+      if (isPrompt && codeOf(error) === "NODE_UNREACHABLE") this.#holder.noteRefusal(node);
       throw error;
     } finally {
       cancel();

@@ -79,6 +79,7 @@ export class MapHolder {
   #timeRequestedAtMs = Number.NEGATIVE_INFINITY;
   readonly #retryTimeoutMs: number;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #refusedAtMs = new Map<NodeNumber, number>();
   readonly #soleReplicaTimeoutMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
@@ -111,13 +112,26 @@ export class MapHolder {
 
   /** How long this client's operations retry while too few replicas answer. */
   get retryTimeoutMs(): number {
-    const usualMs = this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
-    return this.isSlow ? Math.max(usualMs, OPERATION_BUDGET_MS) : usualMs;
+    return Math.max(this.usualRetryTimeoutMs, this.isSlow ? OPERATION_BUDGET_MS : 0);
+  }
+
+  /** `retryTimeoutMs` while the cluster is not slow. */
+  get usualRetryTimeoutMs(): number {
+    return this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
   }
 
   /** Whether the cluster was overloaded recently. Silent replicas are then probably alive, so failures are retried for longer. */
   get isSlow(): boolean {
-    return this.#runtime.clock.monotonicMs() < this.#slowUntilMs;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    if (nowMs >= this.#slowUntilMs) return false;
+    // Load does not explain a failure if the DataNodes that refuse connections are enough to cause it.
+    const refusals = [...this.#refusedAtMs.values()].filter((atMs) => nowMs - atMs < UNAVAILABLE_TIMEOUT_MS);
+    return refusals.length <= this.map.policy.n - this.map.policy.w;
+  }
+
+  /** Call this when a DataNode has refused a connection. */
+  noteRefusal(node: NodeNumber): void {
+    this.#refusedAtMs.set(node, this.#runtime.clock.monotonicMs());
   }
 
   /** Call this when a transfer has succeeded after an unusually long time, or this process was held up during one. */

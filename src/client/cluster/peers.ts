@@ -32,7 +32,9 @@ export class Peers {
   }
 
   session(node: NodeNumber): Session {
-    return this.#dialer.session(nodeOf(this.#holder.map, node).grpc, node);
+    const session = this.#dialer.session(nodeOf(this.#holder.map, node).grpc, node);
+    if (session.isRefused) this.#holder.noteRefusal(node);
+    return session;
   }
 
   /** One request to one node; rejects as Session.call does. */
