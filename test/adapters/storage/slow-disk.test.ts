@@ -70,6 +70,21 @@ test("chunks of one upload take turns on a hard disk, also after a failure, and 
   }
 });
 
+test("chunks stop taking turns while the CPUs are overloaded, but not for a short burst", () => {
+  const runtime = new FakeRuntime();
+  let load = 0;
+  const order = new ChunkOrder(runtime.clock.monotonicMs, () => load);
+  const transfer = (): Promise<void> => new Promise((done) => runtime.timers.after(30, done));
+  const spansMs = [20, 20, 20, 1].map((runnable) => {
+    load = runnable;
+    const beganMs = runtime.clock.monotonicMs();
+    for (const index of [0, 1, 2, 3]) void order.run(chunkId("a".repeat(16), index), 4 * MIB, transfer);
+    runtime.runUntilIdle();
+    return runtime.clock.monotonicMs() - beganMs;
+  });
+  expect(spansMs).toEqual([120, 120, 30, 120]);
+});
+
 test("a small commit is flushed on the main thread only while the disk is fast", async () => {
   const { observe } = DiskPace.prototype;
   let flushMs = 10;

@@ -2,6 +2,8 @@
  * On a hard disk, the chunks of one upload are written and read one at a time, in the order of their indexes. Then they lie next
  * to each other, and a download hardly seeks. Chunks of other uploads do not wait for them, and on a fast disk nothing waits.
  */
+import { readFileSync } from "node:fs";
+import { cpus } from "node:os";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { MIB } from "../../../core/limits.ts";
 import { partsOfId } from "../../../core/wire/extents.ts";
@@ -11,14 +13,33 @@ import { DiskPace } from "../files/disk-pace.ts";
 const HARD_DISK_MS_PER_MIB = 3;
 /** After this many chunks in a row, the oldest request goes first, so that no reader of another part starves. */
 const RUN_CHUNKS = 8;
+/** With more runnable threads for each core, transfers wait for a CPU so long that any disk looks like a hard disk. */
+const RUNNABLE_PER_CORE_MAX = 4;
+
+let coreCount: number | undefined;
+
+/** The machine's runnable threads for each core, or 0 if unknown. The load average also counts those that wait for a disk. */
+export function runnablePerCore(): number {
+  try {
+    coreCount ??= Math.max(1, cpus().length);
+    return Number(/(\d+)\//.exec(readFileSync("/proc/loadavg", "utf8"))?.[1] ?? 0) / coreCount;
+  } catch {
+    return 0;
+  }
+}
 
 export class ChunkOrder {
+  readonly #cpuLoad: () => number;
+  /** How many chunks in a row have found the CPUs overloaded. */
+  #overloadedCount = 0;
   readonly #nowMs: () => number;
   readonly #pace = new DiskPace(HARD_DISK_MS_PER_MIB);
   /** The waiting chunks of each upload of which a chunk is being transferred. */
   readonly #queues = new Map<string, { readonly index: number; readonly begin: () => void }[]>();
 
-  constructor(nowMs: () => number = () => performance.now()) {
+  /** While `cpuLoad` keeps returning more than RUNNABLE_PER_CORE_MAX, chunks do not take turns. */
+  constructor(nowMs: () => number = () => performance.now(), cpuLoad: () => number = () => 0) {
+    this.#cpuLoad = cpuLoad;
     this.#nowMs = nowMs;
   }
 
@@ -26,6 +47,8 @@ export class ChunkOrder {
   async run<T>(chunk: ChunkId, sizeBytes: number, transfer: () => Promise<T>): Promise<T> {
     if (sizeBytes < MIB) return await transfer();
     if (this.#pace.shortestMs < HARD_DISK_MS_PER_MIB) return await this.#timed(sizeBytes, transfer);
+    this.#overloadedCount = this.#cpuLoad() > RUNNABLE_PER_CORE_MAX ? this.#overloadedCount + 1 : 0;
+    if (this.#overloadedCount > RUN_CHUNKS) return await transfer();
     const { upload, index } = partsOfId(chunk);
     const queue = this.#queues.get(upload) ?? [];
     if (this.#queues.has(upload)) await new Promise<void>((begin) => queue.push({ index, begin }));

@@ -17,13 +17,14 @@ import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { chunkPath, stagingDirectory } from "./chunk-files.ts";
-import { ChunkOrder } from "./chunk-order.ts";
+import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
 
 /** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
 const cached = new CachedReader();
 /** The chunks that were recently read past the page cache. */
 const readOnce = new BoundedCache<ChunkId, null>(16_384);
-const readOrder = new ChunkOrder();
+const readOrder = new ChunkOrder(undefined, runnablePerCore);
+/** Writes keep their order under any load, because it decides where the chunks lie. */
 const writeOrder = new ChunkOrder();
 
 /**
