@@ -93,7 +93,9 @@ export class Housekeeping {
 
   #round(): void {
     const { runtime, store, chunks, maps, workers } = this.#parts;
-    workers.sittings.observe(`${store.sequence} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
+    // A change at another DataNode, such as a new lifecycle rule, can turn data here into garbage.
+    const followed = this.#parts.repairs.catchUp.followedCount;
+    workers.sittings.observe(`${store.sequence} ${followed} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
     const nowMs = runtime.clock.monotonicMs();
     // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
     const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;

@@ -70,8 +70,8 @@ export class LifecycleCollector {
   /** The bucket of the previous file in this round. */
   #reported: Path | undefined;
   #roundBeganMs = 0;
-  /** Whether the last round has met a rule that can come due at another time than midnight, and so cannot wait for a sitting. */
-  #hasHourlyRule = false;
+  /** Whether the last round has left work that cannot wait for a sitting: unread settings, or a period of hours. */
+  #hasWorkLeft = false;
   /** The files that had more expired versions than one round discards, in the last round and so far in this one. */
   #backlog = { last: 0, now: 0, isRoundLong: false };
 
@@ -81,7 +81,7 @@ export class LifecycleCollector {
       name: "lifecycle",
       unit: "files",
       step: async () => {
-        if (this.#hasHourlyRule || parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+        if (this.#hasWorkLeft || parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
       },
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
@@ -94,7 +94,7 @@ export class LifecycleCollector {
     const { maps } = this.#parts;
     if (!hasFeature(maps.map, "versioning")) return;
     this.#reported = undefined;
-    this.#hasHourlyRule = false;
+    this.#hasWorkLeft = false;
     this.#roundBeganMs = this.#parts.runtime.clock.monotonicMs();
     for (const from of ["/", "multipart /", "part /"]) {
       for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )
@@ -118,6 +118,7 @@ export class LifecycleCollector {
           this.#parts.onNoTrash(bucket);
         this.#reported = bucket;
         if (bucket === undefined) continue;
+        this.#hasWorkLeft ||= settings === undefined;
         if (settings === undefined || (settings.rules.length === 0 && !hasKeptVersions(settings)))
           return `${from.slice(0, -1)}${bucket}${AFTER_SLASH}`;
         await this.#apply(path, fileOf(path).slice(bucket.length + 1), settings);
@@ -136,7 +137,7 @@ export class LifecycleCollector {
       if (head === undefined || head.leftOut) return;
       for (const rule of settings.rules) {
         const timesMs = [rule.expireAfterMs, rule.expireFromMs, rule.discardAfterMs, rule.abortAfterMs];
-        this.#hasHourlyRule ||= timesMs.some((ms = 0) => ms % DAY_MS !== 0);
+        this.#hasWorkLeft ||= timesMs.some((ms = 0) => ms % DAY_MS !== 0);
         if (isMultipart(path)) await this.#abort(path, key, head.current, rule);
         else await this.#applyRule(path, key, head, rule, settings);
       }
@@ -219,7 +220,9 @@ export class LifecycleCollector {
         !isLocked(version.headers, clusterTime.lockTimeMs(version), false)
       ) {
         const untilMs = keptUntilMs(settings.keep, version, next);
-        if (clusterTime.passedMs(untilMs - (settings.keep?.forMs ?? 0)) < untilMs) return;
+        const keepMs = settings.keep?.forMs ?? 0;
+        this.#hasWorkLeft ||= keepMs % DAY_MS !== 0;
+        if (clusterTime.passedMs(untilMs - keepMs) < untilMs) return;
         await this.#rate.spend(1);
         // Meanwhile, the settings may have changed, or newer versions were discarded and this one is current again.
         const isUnchanged = isDeepStrictEqual(await coordinator.buckets.of(path), settings);

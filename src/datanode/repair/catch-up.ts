@@ -56,6 +56,8 @@ export class CatchUp {
   #isEntering = false;
   /** Files that were fetched before the first vote. Their earlier versions are fetched once this node serves. */
   readonly #takenEntering: Path[] = [];
+  /** How many entries of the peers' change logs this process has passed, including those about files of other nodes. */
+  followedCount = 0;
 
   constructor(parts: {
     runtime: Runtime;
@@ -225,6 +227,7 @@ export class CatchUp {
       this.#worker.advance(changes.changes.length);
       const sequence = Math.min(through, taken);
       if (sequence > this.#store.cursor(diskId)) await this.#replica.write({ cursors: [{ diskId, sequence }] });
+      this.followedCount += Math.max(0, through - after);
       after = through;
       // An answer that ends before the log does may have skipped a file that was written again in the meantime.
       const reachedEnd = after >= changes.current && taken === Number.POSITIVE_INFINITY;

@@ -16,7 +16,8 @@ export class LastSeenAccounts {
   /** When each account was last used, by key id. */
   readonly #atMs: Map<string, number>;
   #revision = 0;
-  #savedRevision = 0;
+  /** Undefined if the last save has failed. */
+  #savedRevision: number | undefined = 0;
   #cancelSave: Cancel | undefined;
 
   /** `gate`: this SuperNode's gatekeeper, which knows all accounts. */
@@ -54,7 +55,8 @@ export class LastSeenAccounts {
     const isFirstOfDay = later.some(({ keyId, atMs }) => sittingAt(atMs) > sittingAt(this.#atMs.get(keyId) ?? -1));
     for (const { keyId, atMs } of later) this.#atMs.set(keyId, atMs);
     this.#revision += 1;
-    if (isFirstOfDay) this.#cancelSave ??= this.#runtime.timers.after(SAVE_MS, () => this.save());
+    if (isFirstOfDay || this.#savedRevision === undefined)
+      this.#cancelSave ??= this.#runtime.timers.after(SAVE_MS, () => this.save());
   }
 
   list(): LastSeen {
@@ -63,7 +65,7 @@ export class LastSeenAccounts {
     return { sinceMs: this.#sinceMs, accounts: known.map(([keyId, atMs]) => ({ keyId, atMs })) };
   }
 
-  /** Writes what has changed. If that fails, it is tried again with the next save. */
+  /** Writes what has changed. If that fails, it is tried again after the next change. */
   save(): void {
     const seen = this.list();
     if (this.#savedRevision === this.#revision) return;
@@ -75,6 +77,7 @@ export class LastSeenAccounts {
       this.#file.write(seen);
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
+      this.#savedRevision = undefined;
       this.#runtime.log.warn("could not store when tokens were last used", { why: messageOf(error) });
     }
   }

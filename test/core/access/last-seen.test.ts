@@ -1,5 +1,5 @@
 /** When the accounts of a secure cluster were last used: what servers note, and what the SuperNode keeps. */
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { lastSeenFile } from "../../../src/adapters/storage/files/last-seen-file.ts";
@@ -7,6 +7,7 @@ import { Gatekeeper } from "../../../src/core/access/gatekeeper.ts";
 import { keyFromSeed, keyIdOf, publicPartOf } from "../../../src/core/access/keys.ts";
 import { RecentCallers } from "../../../src/core/access/last-seen.ts";
 import { Prover } from "../../../src/core/access/proof.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { SecurityMode } from "../../../src/core/wire/messages.ts";
 import { LastSeenAccounts } from "../../../src/supernode/membership/last-seen.ts";
 import { newSuperNodeKeys } from "../../../src/supernode/secure-start.ts";
@@ -83,4 +84,23 @@ test("SuperNodes tell each other when accounts were used, until neither has anyt
   one.merge(other.list());
   other.merge(one.list());
   expect([one.list(), other.list(), one.revision, other.revision]).toEqual([expected, expected, 2, 1]);
+});
+
+test("a save that has failed is repeated after the next use, also on the same day", async () => {
+  const runtime = new FakeRuntime();
+  const key = publicPartOf(keyFromSeed(new Uint8Array(16)));
+  const accounts = [{ name: "alice", key, role: "reader", prefixes: ["/"], untilMs: 0, madeAtMs: 0 }] as const;
+  const gate = new Gatekeeper(await newSuperNodeKeys("sn-1", seededRandom(1)), runtime.clock);
+  gate.know({ security: { recovery: new Uint8Array(0), mode: SecurityMode.SECURE }, accounts });
+  const file = lastSeenFile(newDir());
+  const write = mock(file.write).mockImplementationOnce(() => {
+    throw new QdfsError("STORAGE_FULL", "the disk is full");
+  });
+  const seen = new LastSeenAccounts(runtime, gate, { ...file, write });
+  for (let use = 0; use < 3; use += 1) {
+    seen.saw([keyIdOf(key)]);
+    runtime.advance(HOUR_MS / 10);
+  }
+  expect(file.read()?.accounts).toHaveLength(1);
+  expect(write).toHaveBeenCalledTimes(2);
 });

@@ -2,12 +2,15 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { bucketName } from "../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { AWAKE_MS, Sittings } from "../../../src/core/workers/sittings.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
+import { BucketSettings } from "../../../src/datanode/coordinator/bucket-settings.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
 import { Scrub } from "../../../src/datanode/repair/scrub.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -137,4 +140,57 @@ test.if(LONG)("an idle cluster uses no disk until its sitting, which finds a los
   expect(store.register("/missed")).toBeDefined();
   expect(store.chunksAfter("", 100)).toHaveLength(6);
   expect(cluster.fatal).toEqual([]);
+});
+
+/** A cluster with two versions of /bucket/file. `round` lets its lifecycle collectors take a turn, and counts the versions. */
+async function sleepingBucket(keepMs: number) {
+  await warmUpChecksums(8);
+  using adding = spyOn(Workers.prototype, "add");
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, isOpen: true });
+  const client = await cluster.client();
+  const allWorkers = new Set(adding.mock.contexts as Workers[]);
+  const buckets = new Buckets(client, cluster.runtime);
+  await cluster.until(buckets.create("bucket", "", false, { keep: { forMs: keepMs, isOwn: true } }));
+  for (const byte of [1, 2]) await cluster.until(client.put("/bucket/file", Uint8Array.of(byte)));
+  const round = async (state: "awake" | "asleep"): Promise<number> => {
+    using _ = spyOn(Sittings.prototype, "allowsRoundAfter").mockReturnValue(state === "awake");
+    cluster.runtime.advance(5_000);
+    for (const workers of allWorkers) workers.wake("lifecycle");
+    cluster.runtime.advance(1_000);
+    return (await cluster.until(client.versions("/bucket/file"))).length;
+  };
+  return { cluster, round };
+}
+
+test("a version that --keep holds for an hour does not wait for a sitting", async () => {
+  const { cluster, round } = await sleepingBucket(HOUR_MS);
+  expect(await round("awake")).toBe(2);
+  cluster.skewAllClocks(2 * HOUR_MS);
+  expect(await round("asleep")).toBe(1);
+});
+
+test("a bucket whose settings were late in a sitting, as when a disk spins up, does not wait for the next one", async () => {
+  const { cluster, round } = await sleepingBucket(DAY_MS);
+  expect(await round("awake")).toBe(2);
+  cluster.skewAllClocks(2 * DAY_MS);
+  expect(await round("asleep")).toBe(2);
+  {
+    using _ = spyOn(BucketSettings.prototype, "of").mockResolvedValue(undefined);
+    expect(await round("awake")).toBe(2);
+  }
+  expect(await round("asleep")).toBe(1);
+});
+
+test("new settings of a bucket also wake the DataNodes that do not store them", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 });
+  const client = await cluster.client();
+  cluster.runtime.advance(10_000);
+  using observing = spyOn(Sittings.prototype, "observe");
+  cluster.runtime.advance(1_000);
+  await cluster.until(client.put(bucketName("/bucket"), Buffer.from("{}")));
+  cluster.runtime.advance(2 * MINUTE_MS + 5_000);
+  const { calls, contexts } = observing.mock;
+  const byNode = [...Map.groupBy(calls.flat(), (_, at) => contexts[at]).values()];
+  expect(byNode.map((usages) => usages[0] !== usages.at(-1))).toEqual([true, true, true, true]);
 });
