@@ -8,7 +8,7 @@
  * does anything else; this module is imported first. It keeps its process id, its signals and its three standard streams. Other
  * descriptors that it was started with would be closed, so it stays as it is if an argument or a variable names one.
  */
-import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments } from "../../host/supervisor/own-program.ts";
+import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments, threadPoolEnv } from "../../host/supervisor/own-program.ts";
 
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 const GATEWAYS: readonly string[] = ["up", "server", "s3"];
@@ -18,7 +18,7 @@ const DESCRIPTOR_PATH = /\/(dev|proc\/\w+)\/fd\//;
 
 function missingSettings(verb = ""): Readonly<Record<string, string>> | undefined {
   if ("BUN_JSC_useFTLJIT" in process.env) return undefined;
-  if (WITHOUT_FTL.includes(verb)) return ENGINE_ENV;
+  if (WITHOUT_FTL.includes(verb)) return { ...ENGINE_ENV, ...threadPoolEnv() };
   const wanted = { ...(GATEWAYS.includes(verb) && ALLOCATOR_ENV), ...(WITH_ADDONS.includes(verb) && ADDON_ENV) };
   return Object.keys(wanted).every((name) => name in process.env) ? undefined : wanted;
 }

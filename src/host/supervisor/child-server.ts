@@ -11,7 +11,7 @@ import { DRAIN_MS } from "../../core/limits.ts";
 import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
 import { PARENT_ENV, type ParentKind, type Ready } from "./child-protocol.ts";
-import { ENGINE_ENV, programArguments } from "./own-program.ts";
+import { ENGINE_ENV, programArguments, threadPoolEnv } from "./own-program.ts";
 import { settlesWithin } from "./time-limit.ts";
 
 /** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
@@ -108,6 +108,7 @@ export class ChildServer {
       env: {
         ...process.env,
         ...ENGINE_ENV,
+        ...threadPoolEnv(),
         ...this.#options.env,
         [PARENT_ENV]: parent,
         ...(supernode && { QDFS_SUPERNODE: supernode, QDFS_SUPERNODE_FILE: "" }),

@@ -1,4 +1,4 @@
-/** The CPU and memory that this process may use: those of the machine, or less in a container or a systemd unit. */
+/** The CPU, memory and tasks that this process may use: those of the machine, or less in a container or a systemd unit. */
 import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 
@@ -46,6 +46,15 @@ export function cgroupLimits(read: (path: string) => string): MachineLimits {
     }
   }
   return { cores: lowest(cores), memoryBytes: lowest(memory) };
+}
+
+/** How many processes and threads may run, as set by `docker run --pids-limit`, `TasksMax=` or `ulimit -u`. May be Infinity. */
+export function taskLimit(read: (path: string) => string = readOrEmpty): number {
+  const ofUser = /^Max processes +(\d+)/m.exec(read("/proc/self/limits"))?.[1];
+  const ofGroups = [...read("/proc/self/cgroup").matchAll(/^\d+:(pids)?:(.*)$/gm)].flatMap(([, controller, path = ""]) =>
+    withParents(path).map((group) => read(`${CGROUPS}${controller ? "/pids" : ""}${group}/pids.max`)),
+  );
+  return lowest([ofUser, ...ofGroups].map(Number));
 }
 
 /** "/a/b" gives "", "/a" and "/a/b". */

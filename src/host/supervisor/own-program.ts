@@ -3,11 +3,22 @@
 /** Returns freed memory to the OS after this many ms instead of 100, so that the next chunk reuses its pages. */
 export const ALLOCATOR_ENV = { MIMALLOC_PURGE_DELAY: process.env.MIMALLOC_PURGE_DELAY ?? "2000" } as const;
 
+const POOL_THREADS_MAX = 64;
+const POOL_SHARE_OF_TASKS = 1 / 32;
+
 /**
  * The pool for file operations has one thread for each core by default. Its threads mostly wait for the disk, and only flushes
  * that wait at the same time can be shared. Threads are started as they are needed.
+ *
+ * Bun aborts if it cannot start a thread for its engine. So a pool takes only a small share of a limit on tasks, which covers
+ * the servers of all disks together.
  */
-export const THREAD_POOL_ENV = { UV_THREADPOOL_SIZE: process.env.UV_THREADPOOL_SIZE ?? "64" } as const;
+export function threadPoolEnv(): Readonly<Record<string, string>> {
+  // This module is loaded by every command, and most of them do not need the limits.
+  const { taskLimit }: typeof import("./machine-limits.ts") = require("./machine-limits.ts");
+  const threads = Math.min(POOL_THREADS_MAX, Math.max(2, Math.floor(taskLimit() * POOL_SHARE_OF_TASKS)));
+  return { UV_THREADPOOL_SIZE: process.env.UV_THREADPOOL_SIZE ?? String(threads) };
+}
 
 /**
  * Bun loads a native addon, such as SQLite, from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it
@@ -17,7 +28,7 @@ export const THREAD_POOL_ENV = { UV_THREADPOOL_SIZE: process.env.UV_THREADPOOL_S
 export const ADDON_ENV: Readonly<Record<string, string>> =
   process.platform === "linux" ? { BUN_TMPDIR: process.env.BUN_TMPDIR ?? process.execPath } : {};
 
-export const ENGINE_ENV = { BUN_JSC_useFTLJIT: "0", ...ALLOCATOR_ENV, ...THREAD_POOL_ENV, ...ADDON_ENV } as const;
+export const ENGINE_ENV = { BUN_JSC_useFTLJIT: "0", ...ALLOCATOR_ENV, ...ADDON_ENV } as const;
 
 /** Arguments between the executable and the command: none if compiled, else the engine's flags and the main file. */
 export function programArguments(): readonly string[] {

@@ -19,7 +19,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
-    UV_THREADPOOL_SIZE: "how many file operations of a DataNode can wait for the disk at the same time (default: 64)",
+    UV_THREADPOOL_SIZE:
+      "how many file operations of a DataNode can wait for the disk at the same time (default: 64, or 1/32 of a limit on processes)",
     TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](../operations/gateways.md#requests)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
