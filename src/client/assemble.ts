@@ -34,7 +34,7 @@ export interface Assembly extends Connections {
    * own timeout still applies. Default: a few seconds.
    */
   readonly retryTimeoutMs?: number | undefined;
-  /** Replaces `retryTimeoutMs` while files have only one replica (N = 1), because no other one can step in for a slow one. */
+  /** Replaces `retryTimeoutMs` while no replica can step in for a slow one: with N = 1, or if all disks may be asleep. */
   readonly soleReplicaTimeoutMs?: number | undefined;
   /** Opens a temporary file for an upload whose content arrives slowly. Without it, such uploads stay in memory. */
   readonly openSpill?: OpenSpill | undefined;

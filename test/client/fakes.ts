@@ -345,6 +345,7 @@ export interface TestCluster {
     cache?: MapCache;
     timeoutMs?: number;
     retryTimeoutMs?: number;
+    soleReplicaTimeoutMs?: number;
     absentMs?: number;
     isLocal?: (http: string) => boolean;
   }): Promise<Client>;
@@ -393,16 +394,13 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
       if (outcome instanceof QdfsError) return outcome;
       throw new Error(`expected a QdfsError, got ${String(outcome)}`);
     },
-    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs, absentMs, isLocal } = {}) =>
+    client: async ({ addresses = ["super:1"], cache = noMapCache, ...options } = {}) =>
       await run(
         assemble({
           addresses,
           cache,
           runtime,
-          timeoutMs,
-          retryTimeoutMs,
-          absentMs,
-          isLocal,
+          ...options,
           control,
           bulk,
           sessions: (lamport) => {

@@ -136,7 +136,7 @@ export async function sendChunk(
     sent();
     throw error;
   }
-  const toPut = { ...chunk, configuration, retryTimeoutMs: holder.usualRetryTimeoutMs };
+  const toPut = { ...chunk, configuration, retryTimeoutMs: Math.max(holder.usualRetryTimeoutMs, holder.spinUpMs) };
   const target = shardTargetOf(holder.map, stores, toPut);
   const put =
     target === undefined

@@ -39,6 +39,8 @@ const LOAD_HINT_HALF_LIFE_MS = 3_000;
 const REACH_CLUSTER_MS = 4_500;
 /** How long a new client waits for a new cluster to have enough DataNodes. */
 const FIRST_NODES_MS = 2 * REACH_CLUSTER_MS;
+/** Hard disks may have spun down after this long without a write. */
+export const SPIN_DOWN_MS: number = 5 * 60_000;
 
 type Reply = { readonly address: string; readonly reply: MapReply } | { readonly address: string; readonly cause: string };
 
@@ -79,6 +81,8 @@ export class MapHolder {
   #timeRequestedAtMs = Number.NEGATIVE_INFINITY;
   readonly #retryTimeoutMs: number;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #wroteAtMs: number;
+  #wakingUntilMs = Number.NEGATIVE_INFINITY;
   readonly #refusedAtMs = new Map<NodeNumber, number>();
   readonly #soleReplicaTimeoutMs: number;
 
@@ -100,6 +104,7 @@ export class MapHolder {
     this.#cache = cache;
     this.#counter = counter;
     this.#runtime = runtime;
+    this.#wroteAtMs = runtime.clock.monotonicMs();
     this.time = new ReportedTime(runtime.clock);
     this.#firstNodesDeadlineMs = runtime.clock.monotonicMs() + Math.min(FIRST_NODES_MS, timeoutMs);
   }
@@ -112,7 +117,25 @@ export class MapHolder {
 
   /** How long this client's operations retry while too few replicas answer. */
   get retryTimeoutMs(): number {
-    return Math.max(this.usualRetryTimeoutMs, this.isSlow ? OPERATION_BUDGET_MS : 0);
+    return Math.max(this.usualRetryTimeoutMs, this.isSlow ? OPERATION_BUDGET_MS : 0, this.spinUpMs);
+  }
+
+  /**
+   * How long to wait for silent servers because their disks may be asleep, or 0. A server is silent while it reads its database.
+   * All disks sleep at the same time, so no replica can step in for another, just as with N = 1.
+   */
+  get spinUpMs(): number {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    const maySleep = nowMs - this.#wroteAtMs >= SPIN_DOWN_MS || nowMs < this.#wakingUntilMs;
+    const isPatient = this.#soleReplicaTimeoutMs > this.#retryTimeoutMs;
+    return maySleep && isPatient && !this.#areTooManyRefusing(nowMs) ? this.#soleReplicaTimeoutMs : 0;
+  }
+
+  /** Call this when a write has succeeded. The first one after a pause has woken only the disks of its own replicas. */
+  noteWrite(): void {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    if (nowMs - this.#wroteAtMs >= SPIN_DOWN_MS) this.#wakingUntilMs = nowMs + 2 * OPERATION_BUDGET_MS;
+    this.#wroteAtMs = nowMs;
   }
 
   /** `retryTimeoutMs` while the cluster is not slow. */
@@ -123,10 +146,13 @@ export class MapHolder {
   /** Whether the cluster was overloaded recently. Silent replicas are then probably alive, so failures are retried for longer. */
   get isSlow(): boolean {
     const nowMs = this.#runtime.clock.monotonicMs();
-    if (nowMs >= this.#slowUntilMs) return false;
-    // Load does not explain a failure if the DataNodes that refuse connections are enough to cause it.
+    return nowMs < this.#slowUntilMs && !this.#areTooManyRefusing(nowMs);
+  }
+
+  /** Whether the DataNodes that refuse connections are enough to cause a failure. Slowness then does not explain it. */
+  #areTooManyRefusing(nowMs: number): boolean {
     const refusals = [...this.#refusedAtMs.values()].filter((atMs) => nowMs - atMs < UNAVAILABLE_TIMEOUT_MS);
-    return refusals.length <= this.map.policy.n - this.map.policy.w;
+    return refusals.length > this.map.policy.n - this.map.policy.w;
   }
 
   /** Call this when a DataNode has refused a connection. */

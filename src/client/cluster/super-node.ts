@@ -90,6 +90,7 @@ export class SuperNodes {
   async call<Answer>(ask: Ask<Answer>, options: CallOptions<Answer> = {}): Promise<Answer> {
     const { clock, random } = this.#runtime;
     const { reachMs } = options;
+    const { spinUpMs } = this.#holder;
     const beganMs = clock.monotonicMs();
     const failures = new Failures();
     const hedged = new HedgedRequest({
@@ -101,13 +102,15 @@ export class SuperNodes {
       const others = this.#holder.map.supernodes.length - 1;
       const isSeveral = others > 0;
       const hedgeMs = isSeveral ? Math.min(options.hedgeMs ?? SUPERNODE_HEDGE_MS, (reachMs ?? Infinity) / 2) : Infinity;
-      const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs) + (isSeveral ? others * hedgeMs : 0);
+      const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs, spinUpMs) + (isSeveral ? others * hedgeMs : 0);
       const deadlineMs = () => beganMs + (reachMs ?? Math.max(usualMs, isSeveral && failures.isLeaderless ? LEADERLESS_MS : 0));
       const addresses = this.#addresses();
       let answered = await hedged.round(addresses, hedgeMs, deadlineMs());
       if (answered === undefined) {
         const isAbsent = hedged.open.size === 0 && !failures.isPassing && !(isSeveral && failures.isLeaderless);
-        const endMs = isAbsent ? Math.min(deadlineMs(), beganMs + this.#absentMs) : deadlineMs();
+        // Refused connections end the call before this time, so a SuperNode must have been silent.
+        const mayBeWaking = spinUpMs > 0 && clock.monotonicMs() - beganMs > REACH_SUPERNODE_MS + RETRY_MAX_MS;
+        const endMs = isAbsent && !mayBeWaking ? Math.min(deadlineMs(), beganMs + this.#absentMs) : deadlineMs();
         const isLast = clock.monotonicMs() + RETRY_MAX_MS > endMs;
         // The DataNodes may know of a SuperNode that was recovered elsewhere, has joined, or has taken over.
         if (!isLast || hedged.open.size > 0) void this.#holder.refresh();

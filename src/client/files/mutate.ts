@@ -143,7 +143,9 @@ class Mutating {
     const onAbort = () => this.#events.push({ node: 0, attempt: 0, kind: "aborted" });
     signal?.addEventListener("abort", onAbort);
     try {
-      return await this.#loop();
+      const done = await this.#loop();
+      this.#ports.holder.noteWrite();
+      return done;
     } catch (error) {
       const code = codeOf(error);
       throw code !== undefined && isFault(code) ? withDetails(error, { operation: this.#operation.random }) : error;
