@@ -1,7 +1,7 @@
 /** The scheduled backups of `qdfs up` and `qdfs server`. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { parseDuration } from "../../core/base/units.ts";
+import { parseBackupPeriod } from "../flags/backup-flags.ts";
 import { BACKUP_AT_DEFAULT } from "../flags/defaults.ts";
 import type { Output } from "../output/output.ts";
 
@@ -39,7 +39,7 @@ export async function prepareBackup(flags: BackupFlags, output: Output): Promise
     import("../../adapters/runtime/runtime.ts"),
   ]);
   parseTimesOfDay(at);
-  const keepMs = keep === undefined ? undefined : parseDuration(keep);
+  const keepMs = parseBackupPeriod(keep, output);
   const passedOn = [`--to=${target}`, ...(keep ? [`--keep=${keep}`] : []), ...(key ? [`--backup-key=${key}`] : [])];
   const say = (text: string): void => output.notice(oneLine(text), "backup");
   const stopping = new AbortController();

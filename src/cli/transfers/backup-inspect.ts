@@ -116,8 +116,13 @@ export function formatExpired({ expiredGenerations, freedBytes, retainedBytes = 
   return `${formatMany(expiredGenerations, "generation")} expired, ${space}`;
 }
 
+function formatPeriod(keepMs: Retention["keepMs"]): string {
+  if (keepMs === 0) return `only the last ${GENERATIONS_MIN} complete generations and pinned ones are kept`;
+  return typeof keepMs === "number" ? `generations are kept for ${formatDuration(keepMs)}` : "no period is remembered";
+}
+
 function formatRetention({ keepMs, exempt }: Retention): string {
-  const period = typeof keepMs === "number" ? `generations are kept for ${formatDuration(keepMs)}` : "no period is remembered";
+  const period = formatPeriod(keepMs);
   return exempt.length === 0 ? period : `${period}; exempt from pins: ${exempt.map((name) => JSON.stringify(name)).join(", ")}`;
 }
 

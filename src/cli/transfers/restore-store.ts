@@ -21,9 +21,9 @@ import { adviseIfInterrupted } from "../process/signals.ts";
 
 export async function runRestore(admin: Administrator, source: Source, options: RestoreOptions, output: Output): Promise<Exit> {
   const { path = ROOT, dryRun = false } = options;
-  const { name, finishedAtMs, sizeBytes } = source.generation;
+  const { name, startedAtMs, finishedAtMs, sizeBytes } = source.generation;
   const generation = numberOf(name);
-  output.text(`generation ${generation}, saved at ${formatTime(finishedAtMs)}`);
+  output.text(`generation ${generation}, saved at ${formatTime(startedAtMs)}`);
   adviseIfInterrupted(RUN_AGAIN);
   // Every failure is shown, because this is the owner's only list of what is lost.
   const report = new BatchReport(output, Number.POSITIVE_INFINITY);
@@ -38,7 +38,7 @@ export async function runRestore(admin: Administrator, source: Source, options: 
     .catch(throwAsQdfsError)
     .finally(progress.stop);
   const { failed } = report;
-  output.row({ generation, savedAtMs: finishedAtMs, dryRun, ...result, failed }, summaryOf(result, dryRun));
+  output.row({ generation, startedAtMs, savedAtMs: finishedAtMs, dryRun, ...result, failed }, summaryOf(result, dryRun));
   if (result.skippedVersions > 0)
     warn(
       `${formatMany(result.skippedVersions, "old version")} cannot be restored below existing files, or into a bucket without versioning. --into with a new bucket restores all versions`,

@@ -4,7 +4,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAddress } from "../base/units.ts";
-import { type BackupStatus, newestBackup } from "../cluster/health/backup-status.ts";
+import { type BackupStatus, newestBackup, targetWords } from "../cluster/health/backup-status.ts";
 import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
@@ -179,7 +179,7 @@ function restoreHints(lost: readonly LostVersion[], backups: readonly BackupStat
   const backup = newestBackup(backups) ?? backups[0];
   if (backup === undefined) return [];
   const hints = lost.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, isCurrent }) => {
-    const command = shellCommand`qdfs restore-backup --from ${backup.target} --backup-key FILE ${path}`;
+    const command = shellCommand`qdfs restore-backup --from ${targetWords(backup)} --backup-key FILE ${path}`;
     return isCurrent
       ? `${command}   # repairs the file, if the backup has this content`
       : `${command} --into /recovered   # copies the versions that the backup has`;

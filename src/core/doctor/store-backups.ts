@@ -2,7 +2,7 @@
 import { shellCommand } from "../base/shell.ts";
 import { oneLine } from "../base/text.ts";
 import { formatDuration } from "../base/units.ts";
-import { type BackupStatus, needsAttention } from "../cluster/health/backup-status.ts";
+import { type BackupStatus, needsAttention, targetWords } from "../cluster/health/backup-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
@@ -33,7 +33,7 @@ function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
 function runFinding(backup: BackupStatus): DoctorFinding | undefined {
   const { target, schedule, cron, problem, successAtMs, ageMs, ageMsMax } = backup;
   const isManual = schedule === null && cron === undefined;
-  const command = shellCommand`qdfs backup --to ${target} --backup-key FILE`;
+  const command = shellCommand`qdfs backup --to ${targetWords(backup)} --backup-key FILE`;
   const firstRun = `${command}   # add --init if the target is new, or --adopt if this store replaces the one saved there`;
   const fix = [successAtMs === null ? firstRun : command];
   if (problem !== null) {
@@ -52,9 +52,10 @@ function runFinding(backup: BackupStatus): DoctorFinding | undefined {
   return finding("backup-overdue", "warning", what, { fix });
 }
 
-function targetFindings({ target, findings }: BackupStatus): readonly DoctorFinding[] {
-  const verify = shellCommand`qdfs backup --verify ${target} --backup-key FILE   # names the files that cannot be restored`;
-  const rerun = shellCommand`qdfs backup --to ${target} --backup-key FILE   # checks the target again`;
+function targetFindings(backup: BackupStatus): readonly DoctorFinding[] {
+  const { target, findings } = backup;
+  const verify = shellCommand`qdfs backup --verify ${targetWords(backup)} --backup-key FILE   # names the files that cannot be restored`;
+  const rerun = shellCommand`qdfs backup --to ${targetWords(backup)} --backup-key FILE   # checks the target again`;
   return findings.map((found) =>
     finding(found.kind, needsAttention(found) ? "warning" : "note", oneLine(`the backup in ${target}: ${found.what}`), {
       fix: needsAttention(found) ? [found.kind === "backup-damaged" ? verify : rerun] : [],
@@ -62,25 +63,27 @@ function targetFindings({ target, findings }: BackupStatus): readonly DoctorFind
   );
 }
 
-function expiryFinding({ target, heldBack }: BackupStatus): DoctorFinding | undefined {
+function expiryFinding(backup: BackupStatus): DoctorFinding | undefined {
+  const { target, heldBack } = backup;
   if (heldBack === undefined) return undefined;
   return finding("backup-expiry-held", "note", `the expiry of old generations in ${target} is held back`, {
     examples: [heldBack],
     fix: [
-      shellCommand`qdfs backup --list ${target} --backup-key FILE   # shows the recorded times`,
-      shellCommand`qdfs backup --expire ${target} --backup-key FILE --keep DURATION   # only if those times are right`,
+      shellCommand`qdfs backup --list ${targetWords(backup)} --backup-key FILE   # shows the recorded times`,
+      shellCommand`qdfs backup --expire ${targetWords(backup)} --backup-key FILE --keep DURATION   # only if those times are right`,
     ],
   });
 }
 
-function pinFinding({ target, pinned }: BackupStatus): DoctorFinding | undefined {
+function pinFinding(backup: BackupStatus): DoctorFinding | undefined {
+  const { target, pinned } = backup;
   if (pinned === null) return undefined;
   return finding("backup-pinned", "warning", `the backup in ${target} has a pinned generation, because data may have been lost`, {
     examples: pinned.split("\n"),
     fix: [
-      shellCommand`qdfs backup --list ${target} --backup-key FILE   # shows the generation to restore from`,
-      shellCommand`qdfs backup --to ${target} --backup-key FILE --release GENERATION   # if that one change was intended`,
-      shellCommand`qdfs backup --to ${target} --backup-key FILE --accept   # only if the store is right as it is`,
+      shellCommand`qdfs backup --list ${targetWords(backup)} --backup-key FILE   # shows the generation to restore from`,
+      shellCommand`qdfs backup --to ${targetWords(backup)} --backup-key FILE --release GENERATION   # if that one change was intended`,
+      shellCommand`qdfs backup --to ${targetWords(backup)} --backup-key FILE --accept   # only if the store is right as it is`,
     ],
   });
 }

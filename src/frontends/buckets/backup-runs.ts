@@ -33,6 +33,7 @@ const Schedule = v.looseObject({
 
 const TargetRecord = v.looseObject({
   target: v.string(),
+  targetFlags: v.optional(v.array(v.string())),
   /** When the latest run ended. */
   ranAtMs: v.optional(v.number()),
   /** When the latest successful run began. The backup holds everything that was written before that time. */
@@ -54,6 +55,8 @@ export type TargetRecord = v.InferOutput<typeof TargetRecord>;
 export interface BackupRun {
   /** The value of `--to`, as it was typed. */
   readonly target: string;
+  /** `--endpoint-url` and `--profile` with their values. Those of a failed run do not replace any that have worked. */
+  readonly targetFlags?: readonly string[] | undefined;
   readonly startedAtMs: number;
   /** Why the run failed or is incomplete. Undefined means that it succeeded. */
   readonly problem?: string | undefined;
@@ -83,8 +86,10 @@ export function recordedName(target: string): string {
 /** Records how a run has ended. @throws QdfsError as a put */
 export async function recordBackupRun(client: Client, { clock }: Pick<Runtime, "clock">, run: BackupRun): Promise<void> {
   const { target, startedAtMs, problem, pinned } = run;
+  const flags = (run.targetFlags ?? []).map((word) => redacted(word).slice(0, TEXT_LENGTH_MAX));
   await changeTarget(client, target, (before) => ({
     ranAtMs: clock.wallMs(),
+    ...((run.newest || !before.newest) && { targetFlags: flags.length > 0 ? flags : undefined }),
     ...(run.newest && { newest: run.newest, findings: findingsOf(run, before) }),
     problem: problem && redacted(problem).slice(0, TEXT_LENGTH_MAX),
     ...(problem === undefined && { successAtMs: startedAtMs }),

@@ -47,6 +47,7 @@ export function backupStatuses(records: readonly TargetRecord[], nowMs: number):
     const ageMs = nowMs - (successAtMs ?? schedule?.sinceMs ?? ranAtMs);
     const status: BackupStatus = {
       target,
+      targetFlags: record.targetFlags,
       successAtMs: successAtMs ?? null,
       ageMs: Math.max(0, ageMs),
       ageMsMax: isScheduled || DAILY_CRON.test(cron ?? "") ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,

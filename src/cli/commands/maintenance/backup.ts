@@ -12,7 +12,7 @@ import { writeDurably } from "../../../host/local/replace-file.ts";
 import { within } from "../../../host/supervisor/time-limit.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { backupKeyFlag } from "../../flags/backup-flags.ts";
+import { backupKeyFlag, parseBackupPeriod } from "../../flags/backup-flags.ts";
 import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -123,19 +123,19 @@ export class BackupCommand extends ClientCommand {
     if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
   }
 
-  #keepMs(): number | undefined {
-    return this.keep === undefined ? undefined : parseDuration(this.keep);
-  }
-
   async #saveStore(output: Output, typed: string, locate: () => Promise<Target>): Promise<Exit> {
     const keyFile = this.backupKey || undefined;
     if (this.init && !this.plain && keyFile === undefined)
       throw new QdfsError("BAD_USAGE", "--init needs --backup-key FILE, which it creates, or --plain for an unencrypted backup");
     const request = {
       typed,
+      targetFlags: [
+        ...(this.endpointUrl ? ["--endpoint-url", this.endpointUrl] : []),
+        ...(this.profile ? ["--profile", this.profile] : []),
+      ],
       locate,
       keyFile,
-      keepMs: this.#keepMs(),
+      keepMs: parseBackupPeriod(this.keep, output),
       defaultKeepMs: parseDuration(BACKUP_KEEP_DEFAULT),
       inits: this.init,
       adopts: this.adopt,
@@ -155,7 +155,7 @@ export class BackupCommand extends ClientCommand {
     const { Backup } = await import("../../../host/backup/format/backup.ts");
     const { expireGenerations, listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
     const backup = await Backup.open(await locate(), this.backupKey || undefined);
-    if (this.expire !== undefined) return await expireGenerations(output, backup, this.#keepMs());
+    if (this.expire !== undefined) return await expireGenerations(output, backup, parseBackupPeriod(this.keep, output));
     return await (this.list === undefined ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
   }
 

@@ -13,6 +13,8 @@ export function needsAttention({ kind }: BackupFinding): boolean {
 /** The state of the backups to one target, as `doctor`, the web console and the metrics report it. */
 export interface BackupStatus {
   readonly target: string;
+  /** `--endpoint-url` and `--profile` with their values, if the target needs them. */
+  readonly targetFlags?: readonly string[] | undefined;
   /** When the latest successful run began. Null: no run has succeeded. */
   readonly successAtMs: number | null;
   /** The time since then. Without a success, it is the time since the schedule was set up, or since the latest run. */
@@ -33,6 +35,11 @@ export interface BackupStatus {
   readonly findings: readonly BackupFinding[];
   /** Why generations are kept until an operator accepts a loss of objects, with one line for each pin. */
   readonly pinned: string | null;
+}
+
+/** The words that name the target in a suggested command. Without its flags, `s3://BUCKET` would lead to another service. */
+export function targetWords({ target, targetFlags = [] }: BackupStatus): readonly string[] {
+  return [target, ...targetFlags];
 }
 
 /** The target that has the newest complete backup. */

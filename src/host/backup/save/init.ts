@@ -1,6 +1,6 @@
 /** Starts a new backup. Nothing else creates a target or a key, so an unmounted disk is never mistaken for an empty one. */
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
 import { syncDirectoryNow } from "../../../adapters/storage/files/directory-sync.ts";
 import { readKeyFile } from "../../../adapters/storage/files/key-file.ts";
@@ -15,7 +15,7 @@ import { Backup } from "../format/backup.ts";
 import { HEADER_FILE, LOCKS } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { Target } from "../target/target.ts";
-import { BackupLock } from "./lock.ts";
+import { BackupLock, deleteLock } from "./lock.ts";
 import { realPathOf, requireOutsideDataDirectory, requireOutsideStore } from "./outside-store.ts";
 
 /** Creates the key file unless it exists. Without one, the backup is plain. @throws QdfsError ALREADY_EXISTS, BAD_USAGE */
@@ -31,12 +31,15 @@ export async function initBackup(client: Client, runtime: Runtime, target: Targe
   if (begun && (await begun.generationNames()).length === 0) return begun;
   await requireEmpty(target);
   const lock = new BackupLock(target, runtime.timers);
-  return await lock.holding(async () => {
+  const backup = await lock.holding(async () => {
     await requireOutsideStore(client, target, lock);
     await requireEmpty(target); // a second header would make the first one's generations unreadable
     if (keyFile !== undefined) prepareKey(keyFile);
     return await Backup.create(target, keyFile);
   });
+  // The first run would take a lock that this process could not release for that of another backup.
+  await deleteLock(target, lock.name);
+  return backup;
 }
 
 /** @throws QdfsError BAD_USAGE */
@@ -64,6 +67,11 @@ function prepareKey(file: string): void {
       writeFileSync(file, `${randomBytes(KEY_BYTES).toString("hex")}\n`, { flag: "wx", mode: 0o600, flush: true });
       syncDirectoryNow(dirname(file));
     }
+    if (statSync(file).isFIFO())
+      throw new QdfsError(
+        "LOCAL_FILE",
+        `${file} is a pipe, but --init needs the key in a file. Later runs can read it from a pipe`,
+      );
     readKeyFile(file);
     if (kmsKeyIn(readFileSync(file, "utf8")) !== undefined)
       throw new QdfsError("BAD_USAGE", `${file} is a KMS key of MinIO, but a backup needs a key of its own; name a new file`);

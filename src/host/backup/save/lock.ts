@@ -88,7 +88,7 @@ export class BackupLock {
     for (const { name, modifiedAtMs } of others) {
       const hasLapsed = Math.abs(nowMs - modifiedAtMs) > LAPSE_MS;
       if (!hasLapsed) await this.#requireEnded(name);
-      await this.#target.delete(name);
+      await deleteLock(this.#target, name);
     }
     this.#renewedAtMs = nowMs;
     this.#renewLater();
@@ -115,7 +115,7 @@ export class BackupLock {
       if (bytes.length > 0) return await this.#put(new Uint8Array());
       const remedy = error.code === "STORAGE_FULL" ? "Raise its quota" : "Make it writable or raise its quota";
       throw withDetails(error, {
-        hint: `the target refuses even an empty lock, without which nothing is deleted. ${remedy}; then \`qdfs backup --expire TARGET --keep DURATION\` makes room`,
+        hint: `the target refuses even an empty lock, without which nothing is deleted. ${remedy}. If it is full, \`qdfs backup --expire TARGET --keep DURATION\` then makes room`,
       });
     }
   }
@@ -133,6 +133,18 @@ export class BackupLock {
     this.#cancelRenewal = this.#timers.after(RENEW_MS, () => {
       this.#renewLater();
       if (this.#mutex.free > 0) void this.confirm().catch(ignoreFailure);
+    });
+  }
+}
+
+/** Deletes a lock that nobody holds any more. @throws QdfsError of the target */
+export async function deleteLock(target: Target, name: string): Promise<void> {
+  try {
+    await target.delete(name);
+  } catch (error) {
+    if (!(error instanceof QdfsError && error.code === "NOT_ALLOWED")) throw error;
+    throw withDetails(error, {
+      hint: "a backup has to delete its locks and old generations, so allow s3:DeleteObject for its key. In a bucket with versioning, that permission destroys no data",
     });
   }
 }

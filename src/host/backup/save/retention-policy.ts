@@ -1,6 +1,7 @@
 /** Decides what one run must keep: the period and the pins. It also updates what the backup remembers for the next run. */
 import type { Client } from "../../../client/client.ts";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { formatDuration } from "../../../core/base/units.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { readTargets, recordedName } from "../../../frontends/buckets/backup-runs.ts";
 import type { Backup } from "../format/backup.ts";
@@ -69,6 +70,11 @@ export class RetentionPolicy {
     // A new backup has nothing to lose, so the schedules of other targets do not concern it.
     const isRelevant = ({ target }: { target: string }): boolean => previous !== undefined || target === sources.target;
     const keepMs = options.keepMs ?? impliedPeriod({ ...sources, records: (await readTargets(client)).filter(isRelevant) });
+    if (typeof keepMs === "number" && typeof stored.keepMs === "number" && keepMs < stored.keepMs)
+      warn(`this run shortens the backup's period from ${formatDuration(stored.keepMs)} to ${formatDuration(keepMs)}`);
+    for (const bucket of exempts)
+      if (!stored.exempt.includes(bucket) && (await client.usage(bucket)).files === 0)
+        warn(`${JSON.stringify(bucket)} is now exempt, but has no files. If the name is wrong, undo that with --unexempt`);
     const exempt = [...new Set([...stored.exempt, ...exempts])].filter((bucket) => !unexempts.includes(bucket));
     for (const bucket of unexempts) if (!stored.exempt.includes(bucket)) warn(`${JSON.stringify(bucket)} was not exempt`);
     for (const number of releases)
@@ -80,13 +86,19 @@ export class RetentionPolicy {
 
   /** The pins of the new generation. `hasGap` says that a list of the previous one could not be compared. */
   async pinsAfter(losses: Losses, hasGap: boolean): Promise<Pin[]> {
-    const { client, runtime, backup, accepts, releases = [] } = this.#options;
+    const { client, runtime, backup, accepts, releases = [], warn } = this.#options;
     const previous = this.#previous;
     if (previous === undefined) return [];
     const isUnconfirmed = (await client.status()).raised.some(({ alarm }) => alarm.kind === "restored");
     const isOfRestore = ({ why }: Pin): boolean => why === UNCONFIRMED_RESTORE;
     const isReleased = ({ generation }: Pin): boolean => accepts || releases.includes(numberOf(generation));
-    const pins = previous.pins.filter((pin) => (isOfRestore(pin) ? isUnconfirmed : !isReleased(pin)));
+    const names = await backup.generationNames();
+    const pins: Pin[] = [];
+    for (const pin of previous.pins) {
+      if (isOfRestore(pin) ? !isUnconfirmed : isReleased(pin)) continue;
+      if (names.includes(pin.generation)) pins.push(pin);
+      else warn(`generation ${numberOf(pin.generation)} was pinned, but its file is gone, so it can no longer be restored`);
+    }
     if (isUnconfirmed && !pins.some(isOfRestore)) pins.push({ generation: previous.name, why: UNCONFIRMED_RESTORE });
     else if (!accepts && (await this.#counter.hasGoneBack())) pins.push({ generation: previous.name, why: GONE_BACK });
 
@@ -96,7 +108,7 @@ export class RetentionPolicy {
     this.#replacements = replacements;
     if (accepts) return pins;
     if (unusual.length > 0) pins.push({ generation: previous.name, why: describeLosses(unusual) });
-    const beforeGap = hasGap ? (await backup.generationNames()).findLast((name) => name < previous.name) : undefined;
+    const beforeGap = hasGap ? names.findLast((name) => name < previous.name) : undefined;
     return beforeGap === undefined ? pins : [...pins, { generation: beforeGap, why: NOT_COMPARED }];
   }
 
