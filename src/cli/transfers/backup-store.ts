@@ -22,6 +22,8 @@ import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted, cleanUpIfInterrupted } from "../process/signals.ts";
 import { formatExpired, generationRow, warn } from "./backup-inspect.ts";
 
+const HEARTBEAT_MS = 1_000;
+
 export interface BackupRequest extends RetentionRequest {
   /** The target as it was typed. */
   readonly typed: string;
@@ -34,7 +36,7 @@ export interface BackupRequest extends RetentionRequest {
 export async function backUpStore(client: Client, output: Output, asked: BackupRequest): Promise<Exit> {
   const onProgress = startWatchdog(output);
   // A run that hangs may still renew its lock, so that does not count as progress.
-  const request = { ...asked, locate: async () => reportingProgress(await asked.locate(), LOCKS, onProgress) };
+  const request = { ...asked, onProgress, locate: async () => reportingProgress(await asked.locate(), LOCKS, onProgress) };
   const runtime = realRuntime("quiet");
   const startedAtMs = runtime.clock.wallMs();
   const cron = process.env.QDFS_BACKUP_CRON;
@@ -67,7 +69,14 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
  * stop it even if it is frozen. Any other run stops itself. Returns the function that reports progress.
  */
 function startWatchdog(output: Output): () => void {
-  if (process.env.QDFS_BACKUP_HEARTBEAT) return () => void process.stdout.write("\n");
+  if (process.env.QDFS_BACKUP_HEARTBEAT) {
+    let nextAtMs = 0;
+    return () => {
+      if (performance.now() < nextAtMs) return;
+      nextAtMs = performance.now() + HEARTBEAT_MS;
+      process.stdout.write("\n");
+    };
+  }
   const watchdog = setTimeout(() => {
     warn(output, STALLED);
     process.kill(process.pid, "SIGTERM");

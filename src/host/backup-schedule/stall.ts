@@ -1,4 +1,4 @@
-/** Tells a backup that hangs from one that is slow. A healthy run of any length keeps reading and writing its target. */
+/** Tells a backup that hangs from one that is slow. A healthy run of any length keeps reading the store or using its target. */
 import type { Target } from "../backup/target/target.ts";
 
 /** This is several times as long as a pack takes on the slowest supported line. */

@@ -1,7 +1,13 @@
 /** Finds out whether a service has moved files of a backup to an archive, from which they cannot be read at once. */
+import { isDamage } from "../restore/selection.ts";
 import { ArchivedFile, type Target, type TargetFile } from "../target/target.ts";
 
 const PROBES_MAX = 8;
+
+/** Whether one file is damaged or archived, while the rest of the target may work. */
+export function isUnreadable(error: unknown): boolean {
+  return isDamage(error) || error instanceof ArchivedFile;
+}
 
 /**
  * A storage class proves nothing, because a file keeps it while it is restored. So this reads one byte of a few files. They are

@@ -15,6 +15,8 @@ export class Census {
   /** The latest date of any file or deletion. */
   latestMs = 0;
   #files = new BigUint64Array(16);
+  /** The version numbers that exceed the mask. Each of these files has been written a million times, so they are few. */
+  readonly #highVersions = new Map<string, number>();
 
   /** Returns the census of each top-level directory. */
   static async take(pages: AsyncIterable<readonly NameEntry[]>): Promise<ReadonlyMap<string, Census>> {
@@ -34,6 +36,7 @@ export class Census {
   #add({ name, version, deleted, writtenAtMs }: NameEntry): void {
     this.latestMs = Math.max(this.latestMs, writtenAtMs);
     if (deleted) return;
+    if (version > VERSION_MASK) this.#highVersions.set(name, version);
     if (this.fileCount === this.#files.length) {
       const grown = new BigUint64Array(2 * this.fileCount);
       grown.set(this.#files);
@@ -42,7 +45,7 @@ export class Census {
     this.#files[this.fileCount++] = hashOf(name) | (version < VERSION_MASK ? BigInt(version) : VERSION_MASK);
   }
 
-  /** The number of the file's version, or 0 if the file did not exist. After a million writes, it is only a lower bound. */
+  /** The number of the file's version, or 0 if the file did not exist. */
   versionOf(path: string): number {
     const hash = hashOf(path);
     let [from, to] = [0, this.fileCount];
@@ -52,7 +55,7 @@ export class Census {
       else to = middle;
     }
     const found = this.#files[from] ?? 0n;
-    return (found & HASH_MASK) === hash ? Number(found & VERSION_MASK) : 0;
+    return (found & HASH_MASK) === hash ? (this.#highVersions.get(path) ?? Number(found & VERSION_MASK)) : 0;
   }
 }
 

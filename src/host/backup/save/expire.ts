@@ -78,13 +78,18 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
       deletedBytes += sizeBytes;
     }
   }
+  // A signal or a failed renewal can end the lock at any time.
+  const deleteFile = async (name: string): Promise<void> => {
+    lock.requireHeld();
+    await target.delete(name);
+  };
   await lock.confirm();
-  for (const name of names) if (!kept.has(name)) await target.delete(GENERATIONS + name);
+  for (const name of names) if (!kept.has(name)) await deleteFile(GENERATIONS + name);
   const deleteIn = (folder: string): Promise<void> =>
     forEachConcurrently(
       unused.filter((name) => name.startsWith(folder)),
       DELETES_IN_FLIGHT,
-      (name) => target.delete(name),
+      deleteFile,
     );
   for (const folder of [GENERATIONS, LISTS]) await deleteIn(folder);
   await lock.confirm();

@@ -38,7 +38,8 @@ interface MergeParts {
   readonly stored: StoredPacks;
   readonly packs: PackWriter;
   readonly lists: ListWriter;
-  readonly progress: Pick<Progress, "advance" | "spare" | "expect">;
+  readonly progress: Pick<Progress, "spare" | "expect">;
+  readonly onRead: (sizeBytes: number) => void;
   readonly onProblem: (problem: Problem) => void;
 }
 
@@ -62,7 +63,7 @@ export class Merge {
 
   constructor(parts: MergeParts) {
     this.#parts = parts;
-    this.#saver = new FileSaver(parts.client, parts.stored, parts.packs, (sizeBytes) => parts.progress.advance(sizeBytes));
+    this.#saver = new FileSaver(parts.client, parts.stored, parts.packs, parts.onRead);
   }
 
   /** When this resolves, all packs and lists are durable. After a failure, the finished ones remain for the next run. */

@@ -47,7 +47,8 @@ export function judgeAge(rule: ExpiryRule, recordedAgeMs: number, fileAgeMs: num
 
 /** Why generations stay that might have to expire, or null if none does. */
 export function whyHeldBack({ keepMs }: ExpiryRule, disputedCount: number): string | null {
-  if (keepMs === undefined) return "no generation has expired, because the backup has no period yet. Back up once with --keep";
+  if (keepMs === undefined)
+    return "no generation has expired, because the backup has no period yet. Give the next backup --keep, or it takes the period of the schedule or the default";
   if (keepMs === "lost")
     return "no generation has expired, because the backup's file `retention` was lost or damaged. Back up once with --keep, and repeat any --exempt";
   if (disputedCount === 0) return null;

@@ -5,10 +5,10 @@
  */
 import { randomBytes } from "node:crypto";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import type { Backup } from "../format/backup.ts";
 import { LIST_NAME, LISTS, type Piece, padded } from "../format/records.ts";
+import { isUnreadable } from "./archived.ts";
 import { SMALL_PIECE_BYTES } from "./piece-table.ts";
 
 const PREFIX = `${LISTS}${padded(0)}-`;
@@ -49,7 +49,7 @@ export class PieceJournal {
   }
 }
 
-/** Reports the pieces in all journals. A damaged file is skipped, because its pieces can be saved again. */
+/** Reports the pieces in all journals. An unreadable file is skipped, because its pieces can be saved again. */
 export async function readJournals(backup: Backup, onPiece: (piece: Piece) => void): Promise<void> {
   const names: string[] = [];
   for await (const { name } of backup.target.list(LISTS)) if (name.startsWith(PREFIX) && LIST_NAME.test(name)) names.push(name);
@@ -58,7 +58,7 @@ export async function readJournals(backup: Backup, onPiece: (piece: Piece) => vo
       const pieces: readonly Piece[] = JSON.parse((await backup.readText(name)).toString());
       for (const piece of pieces) onPiece(piece);
     } catch (error) {
-      if (codeOf(error) !== "CORRUPT") throw error;
+      if (!isUnreadable(error)) throw error;
     }
   });
 }

@@ -48,6 +48,8 @@ export interface SaveOptions extends RetentionRequest {
   readonly progress: Pick<Progress, "advance" | "spare" | "expect">;
   readonly warn: (text: string) => void;
   readonly onProblem: (problem: Problem) => void;
+  /** Called as names or content arrive from the store. The target can be idle for hours if it has that content already. */
+  readonly onProgress?: () => void;
 }
 
 interface Run extends SaveOptions {
@@ -124,7 +126,7 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
  */
 async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Written> {
   const { client, runtime, warn } = options;
-  const snapshot = await Snapshot.take(client, runtime, listNames(client, runtime));
+  const snapshot = await Snapshot.take(client, runtime, reportingPages(options, listNames(client, runtime)));
   let { settings } = await readStoreSettings(client, runtime);
   let addedBytes = 0;
   for (let pass = 1; ; pass++) {
@@ -146,6 +148,13 @@ async function writeUntilSettled(options: Run, number: number, previous: Generat
     const inexact = await describeInexact(client, runtime, snapshot);
     const generation = { ...written.generation, settings: withNotes(settings, { inexact }) };
     return { ...written, generation, addedBytes };
+  }
+}
+
+async function* reportingPages<Page>({ onProgress }: SaveOptions, pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+  for await (const page of pages) {
+    onProgress?.();
+    yield page;
   }
 }
 
@@ -180,7 +189,11 @@ async function writeFiles(
     previous: new EarlierLines(backup, previous?.lists ?? [], warn),
     interrupted: (await interruptedLists(backup, number)).map((found) => new EarlierLines(backup, found, warn)),
   };
-  const merge = new Merge({ client, lock, stored, packs, lists, progress, onProblem, ...earlier });
+  const onRead = (sizeBytes: number): void => {
+    progress.advance(sizeBytes);
+    options.onProgress?.();
+  };
+  const merge = new Merge({ client, lock, stored, packs, lists, progress, onRead, onProblem, ...earlier });
   await merge.run(listStore(client, runtime, settings.buckets, snapshot));
   if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)

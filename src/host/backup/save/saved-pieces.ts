@@ -1,7 +1,7 @@
 /** Finds the pieces that a backup already has by their SHA-256, so that a run does not upload them again. */
-import { codeOf } from "../../../core/base/errors.ts";
 import type { Backup } from "../format/backup.ts";
-import type { Generation, Line, Piece } from "../format/records.ts";
+import { DAMAGED, type Generation, type Line, type Piece } from "../format/records.ts";
+import { isUnreadable } from "./archived.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
 import { readJournals } from "./piece-journal.ts";
 import { PieceTable } from "./piece-table.ts";
@@ -52,9 +52,23 @@ export class SavedPieces {
       if (this.#stored.isReusable(piece) && !resized.has(piece.pack)) this.#table.add(piece);
     };
     await readJournals(this.#backup, onPiece);
-    // A damaged list only means that less is reused. The merge warns of those that matter.
-    for (const lists of [this.#previous?.lists, ...(await interruptedLists(this.#backup, this.#number)), pinned?.lists])
-      await new EarlierLines(this.#backup, lists ?? [], () => {}).seek(undefined, (line) => piecesOf(line).forEach(onPiece));
+    // The merge reads these lists, too, and reports their damage.
+    for (const lists of [this.#previous?.lists ?? [], ...(await interruptedLists(this.#backup, this.#number))])
+      await this.#readLists(lists, onPiece);
+    if (pinned !== undefined && !(await this.#readLists(pinned.lists, onPiece)))
+      await this.#backup.target.put(DAMAGED + pinned.name, new Uint8Array());
+  }
+
+  /** Returns whether all lists were readable. An unreadable one only means that less is reused. */
+  async #readLists(lists: readonly { readonly name: string }[], onPiece: (piece: Piece) => void): Promise<boolean> {
+    const lines = new EarlierLines(this.#backup, lists, () => {});
+    try {
+      await lines.seek(undefined, (line) => piecesOf(line).forEach(onPiece));
+      return !lines.hasGap;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      return false;
+    }
   }
 
   /** After a large loss, the owner restores from this generation, so its content is likely to return. */
@@ -65,7 +79,7 @@ export class SavedPieces {
       .at(-1);
     if (name === undefined) return undefined;
     return await this.#backup.readGeneration(name).catch((error: unknown): undefined => {
-      if (codeOf(error) !== "CORRUPT") throw error;
+      if (!isUnreadable(error)) throw error;
     });
   }
 }

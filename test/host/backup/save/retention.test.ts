@@ -133,3 +133,17 @@ test("--init can be repeated until there is a generation, which its start time t
   expect((await chooseGeneration(backup, { atMs: 5_000 })).name).toBe(slow.name);
   expect(await codeFrom(chooseGeneration(backup, { atMs: 4_000 }))).toBe("NOT_FOUND");
 });
+
+test.each(["generations/", "packs/"])("expiry deletes no more %s once a signal has released the lock", async (folder) => {
+  const { target, backup, runtime, save } = await openSite();
+  for (let run = 0; run < 9; run++) await save({ keepMs: DAY });
+  for (let id = 0; id < 20; id++) await target.put(`packs/${String(id).padStart(32, "0")}`, "unused");
+  const [lock, unlocked] = [new BackupLock(target, runtime.timers), []];
+  target.around = async (what, operation) => {
+    if (!what.startsWith(`delete ${folder}`)) return operation();
+    if (!lock.isHeld) unlocked.push(what);
+    operation();
+    await lock.release();
+  };
+  expect([await codeFrom(expireOnly(backup, lock, 0)), unlocked]).toEqual(["CONFLICT", []]);
+});

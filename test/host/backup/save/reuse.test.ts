@@ -114,3 +114,13 @@ test.each([
   expect(reads.reduce((sum, length) => sum + length)).toBeLessThanOrEqual(ratioMax * restoredBytes);
   expect(reads.length).toBeLessThanOrEqual(requestsMax);
 });
+
+test("the census and the reading of saved content count as progress, although they leave the target alone", async () => {
+  const site = await openSite();
+  await site.put("/a", "content");
+  await site.save();
+  await site.put("/a", "content");
+  const [reads, readCounts] = [site.watch("get"), new Set()];
+  const { addedBytes } = await site.save({ onProgress: () => readCounts.add(reads.length) });
+  expect([addedBytes, [...readCounts]]).toEqual([0, [0, 1]]);
+});

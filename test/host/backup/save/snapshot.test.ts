@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { notesOf } from "../../../../src/host/backup/format/notes.ts";
+import { Snapshot } from "../../../../src/host/backup/save/snapshot.ts";
 import { openSite } from "./site.ts";
 
 const DAY_MS = 86_400_000;
@@ -122,4 +123,11 @@ test("files are saved with the bucket settings under which they were stored", as
   const close = () => buckets.setPublicRead("photos", false, "").then(() => write("hot", ..."234", "secret"));
   expect((await saveDuring(close)).files.hot).toEqual(["secret"]);
   expect(await savedBuckets()).toMatchObject([{ name: "later" }, { settings: { publicRead: false } }]);
+});
+
+test.each([5, 2 ** 20 - 1, 2 ** 20 + 5])("version %d with a future date counts as written before the run", async (version) => {
+  const { client, runtime, until } = await openSite();
+  const entry = { name: "/b/counter", version, deleted: false, writtenAtMs: runtime.clock.wallMs() + DAY_MS };
+  const snapshot = await until(Snapshot.take(client, runtime, [[entry]]));
+  expect([snapshot.visit(entry).isLater, snapshot.visit({ ...entry, version: version + 1 }).isLater]).toEqual([false, true]);
 });

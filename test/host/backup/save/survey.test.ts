@@ -1,5 +1,6 @@
 /** What a run notices about its target, and how that reaches the doctor. */
 import { expect, test } from "bun:test";
+import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { backupFindings } from "../../../../src/core/doctor/store-backups.ts";
 import { recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
 import { readBackups } from "../../../../src/frontends/buckets/backup-status.ts";
@@ -68,4 +69,30 @@ test("the doctor keeps findings across a failed run, and tells vanished generati
   expect(await after({ problem: "down" })).toEqual(["backup-failed", "backup-archived"]);
   expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual([]);
   expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual(["backup-damaged"]);
+});
+
+/** Generation 1 is pinned, and the next run looks there for the content of a new file. */
+async function pinnedSite() {
+  const site = await savedSite();
+  await site.until(site.client.remove("/a"));
+  await site.save();
+  await site.put("/new", "new");
+  return site;
+}
+
+test("a damaged list of a pinned generation is reported once a run has read it", async () => {
+  const { target, kinds } = await pinnedSite();
+  target.files.get(target.names("lists/00000001")[0]).bytes.fill(7);
+  expect([await kinds(), await kinds()]).toEqual([["backup-damaged"], ["backup-damaged"]]);
+});
+
+test.each([
+  ["generations/00000001", ["backup-expiry-failed", "backup-archived"], new ArchivedFile("NOT_ALLOWED", "archived")],
+  ["lists/00000001", ["backup-unchecked"], new QdfsError("LOCAL_FILE", "the disk reports an error")],
+  ["lists/00000000", [], new ArchivedFile("NOT_ALLOWED", "archived")],
+])("a run saves new files although it cannot read %s", async (prefix, expected, refusal) => {
+  const { target, backup, kinds, contents } = await pinnedSite();
+  await backup.writeText(`lists/00000000-${"0".repeat(16)}/00000000`, Buffer.from("[]"));
+  target.around = async (what, operation) => (what.startsWith(`get ${prefix}`) ? Promise.reject(refusal) : operation());
+  expect([await kinds(), await contents()]).toEqual([expected, { "/new": ["new"] }]);
 });
