@@ -44,6 +44,8 @@ export class Snapshot {
   /** The moment in cluster time. */
   readonly #atMs: number;
   readonly #wasAmbiguous: boolean;
+  /** Whether a clock is ahead of the moment, so that a later date does not prove a later write. */
+  readonly #isSkewed: boolean;
   /** The directories whose new files are saved, and how many of them were known when this pass began. */
   readonly #savesNew = new Set<string>();
   #savedNewCount = 0;
@@ -53,7 +55,8 @@ export class Snapshot {
   private constructor(client: Client, census: ReadonlyMap<string, Census>, clocks: WindowClocks, startedAtMs: number) {
     this.#client = client;
     this.#census = census;
-    this.#atMs = clocks.fastestMs;
+    this.#atMs = Math.min(clocks.fastestMs, clocks.slowestMs + SKEW_WAIT_MS_MAX);
+    this.#isSkewed = this.#atMs < clocks.fastestMs;
     this.#wasAmbiguous = setbackOver(clocks.steps, this.#atMs) !== undefined;
     this.startedAtMs = startedAtMs;
   }
@@ -63,7 +66,7 @@ export class Snapshot {
     const census = await Census.take(pages);
     const clocks = await client.clocks();
     const snapshot = new Snapshot(client, census, clocks, Math.floor(runtime.clock.wallMs()));
-    await sleep(runtime.timers, Math.min(clocks.fastestMs - clocks.slowestMs + 1, SKEW_WAIT_MS_MAX));
+    await sleep(runtime.timers, snapshot.#atMs - clocks.slowestMs + 1);
     return snapshot;
   }
 
@@ -108,6 +111,7 @@ export class Snapshot {
       if ((newest?.version ?? 0) < seenVersion) await this.#noteDropped(file);
       return present;
     }
+    if (this.#isSkewed) this.inexact.set(directory, "clock");
     if (seenVersion === 0 && newest.version > 1 && latestMs > this.#atMs) {
       // The file may have been deleted before the run, with a future date. Going by dates would undo that deletion.
       this.inexact.set(directory, "clock");

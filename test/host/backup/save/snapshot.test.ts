@@ -131,3 +131,11 @@ test.each([5, 2 ** 20 - 1, 2 ** 20 + 5])("version %d with a future date counts a
   const snapshot = await until(Snapshot.take(client, runtime, [[entry]]));
   expect([snapshot.visit(entry).isLater, snapshot.visit({ ...entry, version: version + 1 }).isLater]).toEqual([false, true]);
 });
+
+test.each(["before", "after"])("with one clock far ahead, a file that is deleted %s the listing is saved", async (when) => {
+  const { write, remove, saveDuring, intercept, until } = await siteWith({ a: "1" });
+  intercept("clocks", (clocks) => clocks().then((found) => ({ ...found, fastestMs: found.fastestMs + DAY_MS })));
+  expect(await saveDuring()).toEqual({ files: { a: ["1"] }, inexact: [] });
+  await until(write("a", "2"));
+  expect(await saveDuring(() => remove("a"), when)).toEqual({ files: { a: ["2"] }, inexact: advising("clocks") });
+});
