@@ -24,7 +24,7 @@ import { formatExpired, generationRow, warn } from "./backup-inspect.ts";
 
 const HEARTBEAT_MS = 1_000;
 
-export interface BackupRequest extends RetentionRequest {
+export interface BackupRequest extends RetentionRequest, Pick<BackupRun, "targetFlags"> {
   /** The target as it was typed. */
   readonly typed: string;
   readonly locate: () => Promise<Target>;
@@ -39,9 +39,10 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
   const request = { ...asked, onProgress, locate: async () => reportingProgress(await asked.locate(), LOCKS, onProgress) };
   const runtime = realRuntime("quiet");
   const startedAtMs = runtime.clock.wallMs();
+  const { typed: target, targetFlags } = request;
   const cron = process.env.QDFS_BACKUP_CRON;
   const record = (run: Omit<BackupRun, "target" | "startedAtMs">): Promise<void> =>
-    recordBackupRun(client, runtime, { target: request.typed, startedAtMs, cron, ...run }).catch((error: unknown) => {
+    recordBackupRun(client, runtime, { target, targetFlags, startedAtMs, cron, ...run }).catch((error: unknown) => {
       if (codeOf(error) === undefined) throw error;
       warn(output, `\`qdfs doctor\` will not know of this run: ${messageOf(error)}`);
     });
