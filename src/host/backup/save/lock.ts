@@ -144,7 +144,7 @@ export async function deleteLock(target: Target, name: string): Promise<void> {
   } catch (error) {
     if (!(error instanceof QdfsError && error.code === "NOT_ALLOWED")) throw error;
     throw withDetails(error, {
-      hint: "a backup has to delete its locks and old generations, so allow s3:DeleteObject for its key. In a bucket with versioning, that permission destroys no data",
+      hint: "a backup has to delete its locks and old generations, so allow s3:DeleteObject for its key",
     });
   }
 }
