@@ -17,8 +17,8 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
         replace: "CEILING_STEP * 4",
       },
     ],
-    recipe: "crashes",
-    seed: 50_070,
+    recipe: "duels",
+    seed: 50_007,
   },
   {
     name: "eviction-without-floor",
