@@ -17,6 +17,7 @@ export interface RemoteObject {
   /** Undefined: the current version. */
   readonly versionId?: string;
   readonly modifiedAt?: string;
+  /** Undefined for the standard class, which some services name and others omit. */
   readonly storageClass?: string | undefined;
   readonly isDeleteMarker?: boolean;
   /** Undefined: the service does not say. */
@@ -117,12 +118,13 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
   if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
   const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
   if (!/^\d{1,15}$/.test(size)) throw brokenListing(`${JSON.stringify(key)} has no size`);
+  const storageClass = node.textOf("StorageClass");
   return {
     key,
     sizeBytes: Number(size),
     etag: parseEtag(node.textOf("ETag")),
     modifiedAt: node.textOf("LastModified") ?? "",
-    storageClass: node.textOf("StorageClass"),
+    storageClass: storageClass === "STANDARD" ? undefined : storageClass,
   };
 }
 
