@@ -18,7 +18,7 @@ export interface RemoteObject {
   readonly versionId?: string;
   readonly modifiedAt?: string;
   /** Undefined for the standard class, which some services name and others omit. */
-  readonly storageClass?: string | undefined;
+  readonly storageClass?: string;
   readonly isDeleteMarker?: boolean;
   /** Undefined: the service does not say. */
   readonly isLatest?: boolean | undefined;
@@ -118,13 +118,13 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
   if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
   const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
   if (!/^\d{1,15}$/.test(size)) throw brokenListing(`${JSON.stringify(key)} has no size`);
-  const storageClass = node.textOf("StorageClass");
+  const storageClass = node.textOf("StorageClass") ?? "STANDARD";
   return {
     key,
     sizeBytes: Number(size),
     etag: parseEtag(node.textOf("ETag")),
     modifiedAt: node.textOf("LastModified") ?? "",
-    storageClass: storageClass === "STANDARD" ? undefined : storageClass,
+    ...(storageClass !== "STANDARD" && { storageClass }),
   };
 }
 
