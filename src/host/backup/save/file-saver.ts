@@ -3,7 +3,7 @@ import type { Client } from "../../../client/client.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { assert, codeOf, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { BufferPool } from "../../../core/base/memory/buffer-pool.ts";
 import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
@@ -17,6 +17,8 @@ import type { StoredPacks } from "./stored-packs.ts";
 
 /** A download counts with its size, up to this. Two large ones run at a time, so one covers the start of the other. */
 const DOWNLOAD_BYTES = 2 * PIECE_BYTES_MAX;
+/** The client waits only a few seconds for silent replicas. That suits a person, but the next backup may be a day away. */
+const RETRIED_CODES: readonly (ErrorCode | undefined)[] = ["NOT_FOUND", "CONFLICT", "QUORUM_UNAVAILABLE"];
 
 export interface ChangedFile {
   readonly path: string;
@@ -50,10 +52,10 @@ export class FileSaver {
     this.#onRead = onRead;
   }
 
-  /** Starts again if a version disappears while it is being read. @throws QdfsError of the store or the target */
+  /** Starts again if a version disappears or the store stalls during the read. @throws QdfsError of the store or the target */
   save(file: ChangedFile): Promise<SavedFile> {
     const known = new Map(file.known.map((saved) => [contentId(saved.random, saved), saved.pieces]));
-    const on = (error: unknown): boolean => codeOf(error) === "NOT_FOUND" || codeOf(error) === "CONFLICT";
+    const on = (error: unknown): boolean => RETRIED_CODES.includes(codeOf(error));
     return retry({ limit: RACE_ATTEMPTS_MAX, on }, (tries) => this.#saveOnce(file, known, file.hasNewContent || tries > 1));
   }
 

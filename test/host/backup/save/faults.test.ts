@@ -86,6 +86,23 @@ test.if(LONG)(
   },
 );
 
+test("a file is read again if the store has stalled in the middle of it", async () => {
+  const site = await openSite();
+  await site.put("/a", "whole");
+  async function* stalling() {
+    yield Buffer.from("wh");
+    throw new QdfsError("QUORUM_UNAVAILABLE", "dn-1: timed out");
+  }
+  let stalls = 0;
+  site.intercept("get", async (original, path, ...rest) => {
+    const found = await original(path, ...rest);
+    return path === "/a" && stalls++ < 2 ? { ...found, passingBody: stalling() } : found;
+  });
+  const problems = [];
+  await site.save({ onProblem: (problem) => problems.push(problem) });
+  expect([problems, await site.contents()]).toEqual([[], { "/a": ["whole"] }]);
+});
+
 test("a lock keeps others out while it is renewed, but not after its process has ended", async () => {
   const [target, runtime] = [new MemoryTarget(), new FakeRuntime(1)];
   const locked = (work = async () => {}) => new BackupLock(target, runtime.timers).holding(work);
