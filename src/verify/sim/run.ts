@@ -284,6 +284,8 @@ class Run {
     let sinceMs = clock.monotonicMs();
     while (!workload.done && clock.monotonicMs() - sinceMs < ENDING_MS) {
       this.#runtime.advanceUntil(() => workload.done, CONVERGENCE_LOOK_MS);
+      // A client that the faults have held up could otherwise spend the whole time in the pauses between its operations.
+      if (workload instanceof Workload && clock.monotonicMs() - sinceMs >= ENDING_MS / 2) workload.hurry();
       if (this.#several === undefined) this.#faults.superNode.watchAlarms();
       if (clock.monotonicMs() < endMs && waitsForReplicas(this.#view)) sinceMs = clock.monotonicMs();
     }

@@ -25,6 +25,7 @@ export interface WorkloadParts {
 export class Workload {
   readonly #parts: WorkloadParts;
   readonly #waiting = new Set<number>();
+  #isHurried = false;
 
   constructor(parts: WorkloadParts) {
     this.#parts = parts;
@@ -38,6 +39,11 @@ export class Workload {
   /** The indices of the operations that have not ended. */
   get waiting(): readonly number[] {
     return [...this.#waiting];
+  }
+
+  /** From now on, clients start each operation without the pause before it. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   begin(): void {
@@ -71,7 +77,7 @@ export class Workload {
     const next = (client: Client, context: OperationContext): void => {
       const operation = left[0];
       if (operation === undefined) return;
-      host.proc?.timers.after(operation.pauseMs, () => {
+      host.proc?.timers.after(this.#isHurried ? 0 : operation.pauseMs, () => {
         left.shift();
         const started = start(operation, context);
         if (host.proc === undefined) {
