@@ -58,8 +58,15 @@ export class Departures {
       const { number } = node;
       const standing = standingOf(node);
       if (this.dead.has(number) && standing !== Standing.DEAD) this.#declare(number);
-      else if (this.#drained.has(number) && standing !== Standing.DRAINING) this.#ask(number, LeaveStep.DRAIN, () => {});
+      else if (this.#drained.has(number) && standing !== Standing.DRAINING) this.#repeatDrain(number);
     }
+  }
+
+  /** Too few DataNodes may be left by now. The operator is then told so, and no longer expects the drain. */
+  #repeatDrain(number: number): void {
+    this.#ask(number, LeaveStep.DRAIN, (code) => {
+      if (code === "CLUSTER_WAITING") this.#drained.delete(number);
+    });
   }
 
   /** An operator drains a node. Later the operator cancels this, removes the empty node, or leaves it as it is. */
