@@ -86,9 +86,10 @@ test("every command that a document shows exists, and has the flags that it is g
       .flatMap(({ name }) => name.match(/--[\w-]+/g) ?? []);
     flagsOf.set(verb.name, [...names, "--help"]);
   }
-  const documents = ["{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md", "docs/{start,guides,operations,internals}/*.md"].flatMap(
-    (pattern) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })],
-  );
+  const documents = [
+    "{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md",
+    "docs/{start,guides,operations,internals}/**/*.md",
+  ].flatMap((pattern) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })]);
   const shown = documents.flatMap((file) =>
     [...read(file).matchAll(/`qdfs ([a-z][\w-]*)([^`|;]*)`/g)].map(([, verb = "", rest = ""]) => ({ file, verb, rest })),
   );

@@ -1,4 +1,4 @@
-/** Ballots (docs/internals/protocol.md): (configuration, counter, node), compared in that order. Absent is the lowest ballot. */
+/** Ballots are (configuration, counter, node), compared in that order. Absent is the lowest ballot. */
 import type { Ballot } from "../wire/messages.ts";
 
 /** The ballot of a file that was never written; it counts as chosen. */

@@ -1,11 +1,9 @@
 /** `bun test/verify/sim/rules.ts` prints which planted bugs break which protocol rule. The bugs cite the rules in `wrong`. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { PROTOCOL_NUMBERS } from "../../support/protocol.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { PART_BUGS } from "./planted-part-bugs.ts";
 
-const PROTOCOL = readFileSync(join(import.meta.dir, "../../../docs/internals/protocol.md"), "utf8");
-const RULES = [...PROTOCOL.matchAll(/^### (P\d+) \S/gm)].map((match) => match[1] ?? "");
+const RULES = PROTOCOL_NUMBERS.filter((number) => number.startsWith("P"));
 
 function rulesIn(text: string): readonly string[] {
   return text.match(/\bP\d+\b/g) ?? [];

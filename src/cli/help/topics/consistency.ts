@@ -18,7 +18,7 @@ Guarantees
 * No file is lost if the disks of all SuperNodes are lost.
 * You can choose eventual consistency or an earlier acknowledgement for each operation. The result names its guarantee.`;
 
-/** The fault model. docs/internals/protocol.md has the rules behind it (P33 to P36). */
+/** The fault model. docs/internals/protocol/membership.md has the rules behind it (P33 to P36). */
 const FAULTS = `
 What may go wrong
 

@@ -1,4 +1,4 @@
-/// The types of the model: ballots, heads, replicas, coordinators and the whole state (docs/internals/protocol.md).
+/// The types of the model: ballots, heads, replicas, coordinators and the whole state (docs/internals/protocol/register.md).
 module words {
   type Node = int
   type Op = int
