@@ -3,7 +3,7 @@
  * I/O are used.
  */
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
 const ROOT = join(import.meta.dir, "..");
@@ -229,6 +229,27 @@ describe("imports", () => {
     ];
     expect([...loaded].filter((file) => file.endsWith(".ts")).sort()).toEqual(few.sort());
     expect(sources.filter(({ file }) => few.includes(file)).flatMap(({ packages }) => packages)).toEqual([]);
+  });
+});
+
+describe("the imports of tests", () => {
+  // This file is left out, because it has examples of imports in strings.
+  const imports = find("test/**/*.ts")
+    .filter((file) => file !== "test/layering.test.ts")
+    .flatMap((file) =>
+      [
+        ...readFileSync(join(ROOT, file), "utf8").matchAll(/(?:^(?:import|export|\}) (?:.*from )?|await import\()"(\.[^"]+)"/gm),
+      ].map(([, specifier = ""]) => ({ file, imported: join(dirname(file), specifier) })),
+    );
+
+  test("name files that exist", () => {
+    expect(imports.filter(({ imported }) => !existsSync(join(ROOT, imported)))).toEqual([]);
+  });
+
+  test("reach into test/e2e only from there, because shared code belongs in test/support", () => {
+    const intoEndToEnd = imports.filter(({ imported }) => imported.startsWith("test/e2e/"));
+    expect(intoEndToEnd).not.toEqual([]);
+    expect(intoEndToEnd.filter(({ file }) => !file.startsWith("test/e2e/"))).toEqual([]);
   });
 });
 

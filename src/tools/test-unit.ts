@@ -11,7 +11,8 @@ import { runTests, TIMINGS } from "./test-runner.ts";
 /** A file that took longer in `npm test` is left out. A new file, which has no time yet, is included. */
 const FILE_MS_MAX = 2_500;
 /** These drive the executable or other programs. A test file is left out if it is among them, or imports from them. */
-const SYSTEM_TESTS = /^test\/(e2e\/|install\/|power\/|scale\/|verify\/sim\/program\.ts)/;
+const SYSTEM_TESTS =
+  /^test\/((e2e|install|power|scale)\/|(support\/(harness|intruder|node-failures|s3-gateway)|verify\/sim\/program)\.ts)/;
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 

@@ -8,7 +8,7 @@ import { TOPICS } from "../../src/cli/help/topics.ts";
 import { ERRORS, Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
-import { builtBinary } from "../e2e/harness.ts";
+import { builtBinary } from "../support/harness.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { builtBinary } from "../e2e/harness.ts";
+import { builtBinary } from "../support/harness.ts";
 
 /** A port on which nothing listens: 1 belongs to tcpmux. */
 export const NOBODY = "127.0.0.1:1";

@@ -7,9 +7,9 @@ import { openConnection } from "../../src/adapters/storage/sqlite/driver.ts";
 import { chooseVolumes, type VolumeSources } from "../../src/cli/serve/server-volumes.ts";
 import { clusterRootOf } from "../../src/host/supervisor/up-directory.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { builtBinary, scratch } from "../e2e/harness.ts";
 import { launch, ROOT_KEY } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
+import { builtBinary, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 
 /** Writes a store that has what a start creates, and these registers. */

@@ -2,8 +2,8 @@
 import { symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { $ } from "bun";
-import { builtBinary, scratch } from "../e2e/harness.ts";
-import { releaseOf } from "../e2e/old-release.ts";
+import { builtBinary, scratch } from "../support/harness.ts";
+import { releaseOf } from "../support/old-release.ts";
 import { recordTypes } from "./released-types.ts";
 import { addToReleased, KINDS } from "./surface.ts";
 import { survey, type Version } from "./survey.ts";

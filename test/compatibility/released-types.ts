@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { scratch } from "../e2e/harness.ts";
+import { scratch } from "../support/harness.ts";
 
 const TSC = [join(ROOT, "node_modules/.bin/tsc"), "--ignoreConfig", "--target", "esnext"];
 const DECLARATIONS_ONLY = ["--noCheck", "--removeComments", "--declaration", "--emitDeclarationOnly"];

@@ -1,8 +1,8 @@
 /** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
-import { builtBinary, PATIENCE_MS } from "../e2e/harness.ts";
 import { canMount } from "../frontends/mount/harness.ts";
+import { builtBinary, PATIENCE_MS } from "../support/harness.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 

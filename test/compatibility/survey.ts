@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import protobuf from "protobufjs";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { startCluster } from "../e2e/harness.ts";
-import { S3Gateway } from "../e2e/s3-gateway.ts";
+import { startCluster } from "../support/harness.ts";
+import { S3Gateway } from "../support/s3-gateway.ts";
 import { emptySurface, fieldsOf, type Surface } from "./surface.ts";
 import { removeChunks, Tour } from "./tour.ts";
 

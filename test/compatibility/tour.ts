@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { bytesOf, readLines, scratch, until } from "../e2e/harness.ts";
 import { canMount, MountPoint } from "../frontends/mount/harness.ts";
+import { bytesOf, readLines, scratch, until } from "../support/harness.ts";
 import { fieldsOf, type Surface } from "./surface.ts";
 
 /** Gives repairs something to find: dn-2 loses its copies. */

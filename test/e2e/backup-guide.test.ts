@@ -3,10 +3,10 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { block } from "../install/shell.ts";
+import { builtBinary, bytesOf, PATIENCE_MS, scratch, until } from "../support/harness.ts";
+import { FIFTH_RELEASE, releaseOf } from "../support/old-release.ts";
 import { expectTranscript } from "../support/transcript.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, scratch, until } from "./harness.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
-import { FIFTH_RELEASE, releaseOf } from "./old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

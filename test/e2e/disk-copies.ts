@@ -9,7 +9,7 @@ import { Exit } from "../../src/core/base/errors.ts";
 import type { ClusterStatus, LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { between, pick } from "../../src/verify/sim/plan.ts";
-import { fails, startCluster, until } from "./harness.ts";
+import { fails, startCluster, until } from "../support/harness.ts";
 import { RegisterLoad } from "./register-load.ts";
 
 const WHOLE_MS = 300_000;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { FLAP_HOLD_MS } from "../../src/core/limits.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { bytesOf, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { onSmallDisk } from "../support/small-disk.ts";
-import { bytesOf, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -1,7 +1,7 @@
 /** Shared by the tests of growing clusters. */
 import { expect } from "bun:test";
 import type { ClusterStatus, LocalCluster } from "../../src/tools/local-cluster.ts";
-import { putText, textOf } from "./harness.ts";
+import { putText, textOf } from "../support/harness.ts";
 
 /** True when every partition is where it belongs, and the node has some. */
 export function rebalanced(node: string): (status: ClusterStatus) => boolean {

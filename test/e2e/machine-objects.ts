@@ -1,6 +1,6 @@
 /** An S3 client for the tests with machines. It remembers what it has stored, and compares every byte. */
 import { expect } from "bun:test";
-import { bytesOf, until } from "./harness.ts";
+import { bytesOf, until } from "../support/harness.ts";
 import { ROOT_KEY, type TestMachine } from "./machines.ts";
 
 /** The bucket that the tests create with --bucket. */

@@ -2,8 +2,8 @@
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { block } from "../install/shell.ts";
+import { builtBinary, until } from "../support/harness.ts";
 import { expectTranscript } from "../support/transcript.ts";
-import { builtBinary, until } from "./harness.ts";
 import { StoredObjects } from "./machine-objects.ts";
 
 const PAGE = readFileSync(new URL("../../docs/operations/runbooks.md", import.meta.url), "utf8");

@@ -13,8 +13,8 @@ import { formatClusterSecret, SECRET_BYTES } from "../../src/core/access/cluster
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
+import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { builtBinary, readLines, scratch, until } from "./harness.ts";
 
 const { PATH = "" } = withAdminPath({ PATH: process.env.PATH });
 const IS_ROOT = process.getuid?.() === 0;

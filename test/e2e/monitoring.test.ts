@@ -4,8 +4,8 @@ import { Exit } from "../../src/core/base/errors.ts";
 import type { EventRow } from "../../src/core/views/events.ts";
 import type { HistoryRow } from "../../src/core/views/history.ts";
 import type { Top } from "../../src/core/views/top.ts";
+import { builtBinary, fails, follow, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { builtBinary, fails, follow, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

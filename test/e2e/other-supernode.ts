@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
-import { builtBinary } from "./harness.ts";
+import { builtBinary } from "../support/harness.ts";
 
 /** Another SuperNode with a directory of its own. It ends with the scope. */
 export class OtherSuperNode extends ServerProcess {

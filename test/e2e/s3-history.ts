@@ -1,7 +1,7 @@
 /** S3 clients that change the same few objects through several gateways, and record what they were told, for the checker. */
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import type { Precondition, RecordedOperation } from "../../src/verify/check/history.ts";
-import type { S3Gateway } from "./s3-gateway.ts";
+import type { S3Gateway } from "../support/s3-gateway.ts";
 
 const CLIENTS = 8;
 const OBJECTS = 4;

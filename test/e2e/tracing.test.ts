@@ -3,9 +3,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/core/base/errors.ts";
 import { type CollectedSpan, Collector, factOf } from "../adapters/telemetry/collector.ts";
+import { bytesOf, fails, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { bytesOf, fails, putText, startCluster, until } from "./harness.ts";
-import { S3Gateway } from "./s3-gateway.ts";
+import { S3Gateway } from "../support/s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

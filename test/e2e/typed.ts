@@ -9,8 +9,8 @@ import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { Ready } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
+import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
 import { expectTranscript } from "../support/transcript.ts";
-import { builtBinary, readLines, scratch, until } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 /** The ports in documents: 7000 for the SuperNode, and 7101 and up for DataNodes. Each server's HTTP port is 80 higher. */

@@ -9,8 +9,8 @@ import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
 import { type S3Server, serveS3 } from "../../src/frontends/s3/serve.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../e2e/harness.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
+import { builtBinary, PATIENCE_MS, scratch, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 
 const runtime = realRuntime("quiet");

@@ -6,9 +6,9 @@ import { formatExecutableLicenses, LICENSES_FILE } from "../../src/tools/license
 import { buildDeb } from "../../src/tools/release/deb.ts";
 import { DIST, ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { builtBinary } from "../e2e/harness.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE } from "../e2e/old-release.ts";
+import { builtBinary } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE } from "../support/old-release.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const canRun = LONG && process.getuid?.() === 0 && Bun.which("dpkg") !== null;

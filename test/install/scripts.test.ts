@@ -6,10 +6,10 @@ import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run, runCommand } from "../../src/tools/run-command.ts";
-import { builtBinary, scratch } from "../e2e/harness.ts";
 import { send } from "../host/minio/requests.ts";
 import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
+import { builtBinary, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 
 const isLinux = process.platform === "linux";

@@ -18,7 +18,7 @@ import { badCopies, compareAll, whole } from "../../src/verify/chaos/final.ts";
 import { Judge } from "../../src/verify/chaos/judge.ts";
 import { Recoding, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
 import { Workload } from "../../src/verify/chaos/workload.ts";
-import { bytesOf, scratch, startCluster, until } from "../e2e/harness.ts";
+import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 

@@ -4,7 +4,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { diskSpace } from "../../src/adapters/storage/files/disk-space.ts";
 import { Exit } from "../../src/core/base/errors.ts";
-import { bytesOf, fails, putText, startCluster, textOf } from "../e2e/harness.ts";
+import { bytesOf, fails, putText, startCluster, textOf } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 

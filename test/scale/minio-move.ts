@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { formatCount, formatSize, parseCount, parseSize } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";
-import { builtBinary, bytesOf } from "../e2e/harness.ts";
 import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
+import { builtBinary, bytesOf } from "../support/harness.ts";
 
 const { values } = parseArgs({
   options: {

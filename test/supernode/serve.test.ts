@@ -17,7 +17,7 @@ import { Kind, type ListEntry } from "../../src/core/wire/messages.ts";
 import { type DataNodeOptions, type ServedDataNode, serveDataNode } from "../../src/datanode/serve.ts";
 import { signerOf } from "../../src/supernode/secure-start.ts";
 import { type ServedSuperNode, type SuperNodeOptions, serveSuperNode } from "../../src/supernode/serve.ts";
-import { Intruder, stolenFrom } from "../e2e/intruder.ts";
+import { Intruder, stolenFrom } from "../support/intruder.ts";
 import { until } from "../support/patience.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";

@@ -3,7 +3,7 @@ import { statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fillReserve, RESERVE_FILE, withReserve } from "../../../src/adapters/storage/files/reserve.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { scratch } from "../../e2e/harness.ts";
+import { scratch } from "../../support/harness.ts";
 
 const MIB = 2 ** 20;
 const full = () => new QdfsError("STORAGE_FULL", "no room");

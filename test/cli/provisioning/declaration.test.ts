@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { readSource } from "../../../src/cli/provisioning/source.ts";
-import { scratch } from "../../e2e/harness.ts";
+import { scratch } from "../../support/harness.ts";
 import { declare, SECRETS } from "./store.ts";
 
 const EVERYTHING = readFileSync(join(import.meta.dir, "everything.toml"), "utf8");

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { type ZipEntry, zipStream } from "../../../src/core/base/zip/zip-writer.ts";
-import { scratch } from "../../e2e/harness.ts";
+import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 function entry(name: string, text: string, sizeBytes = Buffer.byteLength(text)): ZipEntry {

@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { createHash } from "node:crypto";
 import aws4 from "aws4";
 import { MIB } from "../../../src/core/limits.ts";
-import { bytesOf } from "../harness.ts";
+import { bytesOf } from "../../support/harness.ts";
 import type { Host, Site } from "./site.ts";
 
 const REQUEST_MS = 60_000;

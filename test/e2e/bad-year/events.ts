@@ -3,7 +3,7 @@
  * leaves the rest to the doctor's commands. It returns when the cluster is healthy.
  */
 import { expect } from "bun:test";
-import { until } from "../harness.ts";
+import { until } from "../../support/harness.ts";
 import { statusOf } from "../machine-objects.ts";
 import { SUBNETS } from "../machines.ts";
 import type { CheckingClient } from "./checking-client.ts";

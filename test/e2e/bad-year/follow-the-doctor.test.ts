@@ -6,7 +6,7 @@
  */
 import { expect, test } from "bun:test";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
-import { PATIENCE_MS, until } from "../harness.ts";
+import { PATIENCE_MS, until } from "../../support/harness.ts";
 import { CheckingClient } from "./checking-client.ts";
 import { OF_ONE_MACHINE, OF_SEVERAL_MACHINES, REPLACE_AFTER_S, WITHOUT_WRITES } from "./events.ts";
 import { note, Operator } from "./operator.ts";

@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { MIB } from "../../../src/core/limits.ts";
-import { until } from "../harness.ts";
+import { until } from "../../support/harness.ts";
 import { SUBNETS } from "../machines.ts";
 import type { Owner } from "./owner.ts";
 import type { SingleServer } from "./single-server.ts";

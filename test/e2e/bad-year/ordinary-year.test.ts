@@ -8,7 +8,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { run } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS } from "../harness.ts";
+import { builtBinary, PATIENCE_MS } from "../../support/harness.ts";
 import { TestNetwork } from "../machines.ts";
 import { HARMLESS_EVENTS, STEP_BACK } from "./harmless-events.ts";
 import { note } from "./operator.ts";

@@ -1,7 +1,7 @@
 /** The owner of a single server. It uses only S3, and reports the answers in a form that can be compared between stores. */
 import aws4 from "aws4";
 import { MIB } from "../../../src/core/limits.ts";
-import { bytesOf } from "../harness.ts";
+import { bytesOf } from "../../support/harness.ts";
 import { statusOf } from "../machine-objects.ts";
 import { ROOT_KEY } from "../machines.ts";
 import { EXPIRY } from "./checking-client.ts";

@@ -1,7 +1,7 @@
 /** `qdfs server DIR` or `minio server DIR` on a machine of its own, run by a service manager as an ordinary user. */
 import { chmodSync, copyFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { until } from "../harness.ts";
+import { until } from "../../support/harness.ts";
 import { CheckingClient } from "./checking-client.ts";
 import type { Host } from "./site.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { run } from "../../../src/tools/run-command.ts";
-import { scratch, until } from "../harness.ts";
+import { scratch, until } from "../../support/harness.ts";
 import { ROOT_KEY, SUBNETS, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { WrongClock } from "../wrong-clock.ts";
 

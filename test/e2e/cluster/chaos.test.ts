@@ -13,8 +13,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { type CommandResult, runCommand } from "../../../src/tools/run-command.ts";
 import type { ChaosResult } from "../../../src/verify/chaos/run.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

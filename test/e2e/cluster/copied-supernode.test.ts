@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { formatToken, tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { startCluster, until } from "../harness.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 import { RegisterLoad } from "../register-load.ts";
 

@@ -3,8 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { NODE_MIGRATIONS } from "../../../src/adapters/storage/datanode/node-schema.ts";
 import { Database, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { putText, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { putText, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

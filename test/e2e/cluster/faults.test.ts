@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, countChanges, fails, makeTree, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { bytesOf, countChanges, fails, makeTree, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

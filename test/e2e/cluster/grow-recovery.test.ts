@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
 import type { ClusterMap } from "../../../src/core/wire/messages.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
+import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
-import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../harness.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

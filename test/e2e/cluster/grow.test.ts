@@ -3,9 +3,9 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { treeOf } from "../../../src/tools/file-trees.ts";
+import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
-import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

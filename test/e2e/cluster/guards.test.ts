@@ -8,8 +8,8 @@ import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { CommandResult } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { builtBinary, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

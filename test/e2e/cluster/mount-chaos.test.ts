@@ -17,8 +17,8 @@ import { pick } from "../../../src/verify/sim/plan.ts";
 import { Recorder } from "../../../src/verify/sim/recorder.ts";
 import { Violations } from "../../../src/verify/sim/violation.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
+import { PATIENCE_MS, startCluster, textOf as storedText } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, startCluster, textOf as storedText } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

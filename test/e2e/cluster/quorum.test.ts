@@ -5,8 +5,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, fails, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, fails, putText, startCluster, textOf } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

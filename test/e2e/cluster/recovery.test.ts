@@ -8,8 +8,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { CatalogueFile } from "../../../src/core/supernode-ports.ts";
 import { ListKind } from "../../../src/core/wire/messages.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, fails, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

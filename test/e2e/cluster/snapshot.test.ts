@@ -4,8 +4,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterStatus } from "../../../src/tools/local-cluster.ts";
+import { putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { putText, startCluster, textOf } from "../harness.ts";
 import { RegisterLoad } from "../register-load.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -14,9 +14,9 @@ import { tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
-import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
+import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

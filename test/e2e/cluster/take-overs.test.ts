@@ -7,9 +7,9 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { Receiver } from "../../frontends/s3/receiver.ts";
+import { bytesOf, makeTree, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, makeTree, scratch, startCluster, until } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(1_200_000); // for busy machines; Bun resets it after each file
 

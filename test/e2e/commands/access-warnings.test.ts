@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { allow, ROOT_KEY, SharedConsole } from "../../frontends/console/shared-console.ts";
+import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary } from "../harness.ts";
 
 test.if(LONG)(
   "mv, bucket set and doctor warn of what needs no key",

@@ -7,8 +7,8 @@ import type { S3Server } from "../../../src/frontends/s3/serve.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { type BenchResult, errorsOf } from "../../../src/verify/bench/result.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

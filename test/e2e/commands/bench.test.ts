@@ -8,7 +8,6 @@ import { BenchCommand } from "../../../src/cli/commands/testing/bench.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
-import { LONG } from "../../support/long.ts";
 import {
   builtBinary,
   countChanges,
@@ -20,7 +19,8 @@ import {
   scratch,
   startCluster,
   until,
-} from "../harness.ts";
+} from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

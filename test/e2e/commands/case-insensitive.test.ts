@@ -6,8 +6,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
+import { fails, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { fails, PATIENCE_MS, putText, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

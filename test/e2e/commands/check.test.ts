@@ -8,8 +8,8 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import type { Judgement } from "../../../src/verify/check/judge.ts";
+import { countChanges, fails, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { countChanges, fails, PATIENCE_MS, scratch, startCluster } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

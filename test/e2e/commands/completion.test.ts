@@ -2,8 +2,8 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { dirname } from "node:path";
+import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

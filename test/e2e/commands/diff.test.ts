@@ -4,7 +4,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { fails, PATIENCE_MS, putText, scratch, startSmallCluster } from "../harness.ts";
+import { fails, PATIENCE_MS, putText, scratch, startSmallCluster } from "../../support/harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

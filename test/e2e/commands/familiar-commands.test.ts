@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -15,8 +15,6 @@ import {
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { LONG } from "../../support/long.ts";
-import { onSmallDisk } from "../../support/small-disk.ts";
 import {
   builtBinary,
   bytesOf,
@@ -28,7 +26,9 @@ import {
   startSmallCluster,
   textOf,
   until,
-} from "../harness.ts";
+} from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
+import { onSmallDisk } from "../../support/small-disk.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

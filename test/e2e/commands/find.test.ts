@@ -1,6 +1,6 @@
 /** `qdfs find` and `qdfs tree` */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MS, startSmallCluster } from "../harness.ts";
+import { PATIENCE_MS, startSmallCluster } from "../../support/harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

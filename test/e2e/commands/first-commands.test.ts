@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
 import { block } from "../../install/shell.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
 
 setDefaultTimeout(PATIENCE_MS);

@@ -1,8 +1,8 @@
 /** A new user who follows the advice of the first errors gets a working cluster. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

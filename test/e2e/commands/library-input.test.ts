@@ -3,8 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { Readable } from "node:stream";
 import { connect } from "../../../src/library.ts";
 import { NOBODY } from "../../cli/run-cli.ts";
+import { PATIENCE_MS, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -5,10 +5,10 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { storeLevelOf } from "../../../src/core/cluster/levels/store-level.ts";
 import { moveOf } from "../../../src/core/wire/move-record.ts";
 import { restoreStepsAfterEach, stopAfter, WATCHED } from "../../datanode/movers.ts";
+import { builtBinary, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { builtBinary, putText, startCluster, textOf } from "../harness.ts";
-import { FIFTH_RELEASE, releaseOf, SECOND_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 restoreStepsAfterEach();

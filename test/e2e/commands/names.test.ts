@@ -3,8 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { fails, PATIENCE_MS, putText, scratch, startSmallCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { fails, PATIENCE_MS, putText, scratch, startSmallCluster, textOf } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

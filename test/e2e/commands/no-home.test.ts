@@ -1,7 +1,7 @@
 /** Containers often run as a user with neither HOME nor an entry in /etc/passwd. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

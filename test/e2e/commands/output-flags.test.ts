@@ -3,8 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../../src/cli/entry/verbs.ts";
+import { PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, putText, scratch, startCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

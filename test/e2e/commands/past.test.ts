@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

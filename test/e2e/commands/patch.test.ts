@@ -8,11 +8,11 @@ import { MIB } from "../../../src/core/limits.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { bytesOf, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { bytesOf, PATIENCE_MS, scratch, startCluster } from "../harness.ts";
-import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -8,10 +8,10 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { launch } from "../../host/minio/server.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
+import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

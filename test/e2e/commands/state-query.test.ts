@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { PlainFiles } from "../../frontends/files-service/plain-files.ts";
-import { builtBinary, PATIENCE_MS, putText, startCluster, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -14,8 +14,8 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -6,7 +6,7 @@ import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
+import { bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

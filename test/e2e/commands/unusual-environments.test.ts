@@ -8,9 +8,9 @@ import { connect as connectClient } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

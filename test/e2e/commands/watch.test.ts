@@ -4,8 +4,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { builtBinary, fails, follow, putText, startCluster, startSmallCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, fails, follow, putText, startCluster, startSmallCluster, until } from "../harness.ts";
 import { expectAllInOrder, SteadyWriters } from "../steady-writers.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

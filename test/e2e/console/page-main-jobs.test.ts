@@ -6,8 +6,8 @@ import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { findBrowser, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { ROOT_KEY, SharedConsole } from "../../frontends/console/shared-console.ts";
+import { bytesOf, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, scratch } from "../harness.ts";
 
 setDefaultTimeout(600_000);
 

@@ -7,8 +7,8 @@ import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
+import { bytesOf, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(600_000);
 

@@ -5,8 +5,8 @@ import type { Page } from "playwright-core";
 import { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, TestBrowser } from "../../frontends/console/browser.ts";
 import { fillCatalogue, SimulatedFleet } from "../../frontends/console/fleet.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

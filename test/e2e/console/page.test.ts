@@ -11,8 +11,8 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../../frontends/console/browser.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
+import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { scratch, until } from "../harness.ts";
-import { FOURTH_RELEASE, releaseOf } from "../old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 setDefaultTimeout(600_000);

@@ -5,10 +5,10 @@ import { existsSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { MIB } from "../../../src/core/limits.ts";
+import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { builtBinary, until } from "../harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 setDefaultTimeout(600_000);

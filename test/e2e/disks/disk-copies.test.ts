@@ -7,9 +7,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { play, type Variant, variantOf } from "../disk-copies.ts";
-import { putText, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -6,8 +6,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { Ready } from "../../../src/host/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { builtBinary, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000);
 

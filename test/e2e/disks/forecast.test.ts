@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { encodeSamples } from "../../../src/core/cluster/capacity/forecast.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
+import { scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { scratch, startCluster, until } from "../harness.ts";
 
 test.if(LONG)(
   "status and doctor announce a full disk from the samples that a DataNode has stored",

@@ -3,9 +3,9 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { appendFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
+import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -7,10 +7,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
-import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

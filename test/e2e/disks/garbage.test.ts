@@ -3,8 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

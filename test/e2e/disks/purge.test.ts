@@ -2,9 +2,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -5,8 +5,8 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, fails, putText, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, fails, putText, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -6,8 +6,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, fails, PATIENCE_MS, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, fails, PATIENCE_MS, startCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -4,8 +4,8 @@ import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { mountSmallDisk } from "../../../src/verify/chaos/processes/small-disk.ts";
+import { bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -2,11 +2,11 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { sign } from "aws4";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
+import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../old-release.ts";
 import { WrongClock } from "../wrong-clock.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);

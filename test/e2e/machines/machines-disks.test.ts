@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../harness.ts";
+import { until } from "../../support/harness.ts";
 import { BUCKET, StoredObjects, untilSettled } from "../machine-objects.ts";
 import { SUBNETS, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 

@@ -4,11 +4,11 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
-import { PATIENCE_MS, until } from "../harness.ts";
+import { PATIENCE_MS, until } from "../../support/harness.ts";
+import { FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { FOURTH_RELEASE, releaseOf } from "../old-release.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 

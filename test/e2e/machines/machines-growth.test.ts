@@ -7,7 +7,7 @@ import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { writeMoveRecord } from "../../../src/host/minio/move-record.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { PATIENCE_MS, until } from "../harness.ts";
+import { PATIENCE_MS, until } from "../../support/harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 

@@ -10,8 +10,8 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 import { freePorts } from "../typed.ts";
 
 setDefaultTimeout(PATIENCE_MS);

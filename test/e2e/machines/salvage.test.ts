@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from "node:path";
 import { SALVAGE_RUNBOOK } from "../../../src/core/cluster/map/salvage.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 
 const FILES = 40;
 const ROOT = { accessKeyId: "root-user", secretAccessKey: "root-password" };

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../harness.ts";
 
 setDefaultTimeout(4 * PATIENCE_MS);
 

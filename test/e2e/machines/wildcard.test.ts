@@ -1,7 +1,7 @@
 /** Servers on 0.0.0.0, in a network namespace of their own. Needs root or user namespaces. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

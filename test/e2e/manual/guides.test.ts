@@ -4,8 +4,8 @@ import { resolve } from "node:path";
 import { canMount } from "../../frontends/mount/harness.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { Receiver } from "../../frontends/s3/receiver.ts";
+import { until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { until } from "../harness.ts";
 import { TypedDocument } from "../typed.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

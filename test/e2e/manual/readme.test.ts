@@ -7,9 +7,9 @@ import { ROOT } from "../../../src/tools/repository.ts";
 import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { block } from "../../install/shell.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { expectTranscript } from "../../support/transcript.ts";
-import { builtBinary, scratch } from "../harness.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
 
 setDefaultTimeout(900_000);

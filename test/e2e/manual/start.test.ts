@@ -4,11 +4,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
+import { builtBinary, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 import { expectTranscript } from "../../support/transcript.ts";
-import { builtBinary, scratch, startCluster, until } from "../harness.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { S3Gateway } from "../s3-gateway.ts";
 import { TypedDocument } from "../typed.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { Running } from "../../install/shell.ts";
-import { until } from "../harness.ts";
+import { until } from "../../support/harness.ts";
 
 /** It has characters that HTTP Basic authentication must encode. */
 export const CLIENT_SECRET = "a+secret:with%41";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { sign } from "aws4";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { builtBinary, readLines } from "../harness.ts";
+import { builtBinary, readLines } from "../../support/harness.ts";
 
 export const KEY = { accessKeyId: "root", secretAccessKey: "secret-of-root" };
 

@@ -8,8 +8,8 @@ import { connect } from "node:tls";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, isRunning, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, isRunning, PATIENCE_MS, scratch, until } from "../harness.ts";
 import { KEY, start } from "./gateway-port.ts";
 
 setDefaultTimeout(PATIENCE_MS);

@@ -3,9 +3,9 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
+import { builtBinary, bytesOf, makeTree, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, bytesOf, makeTree, scratch, startCluster } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

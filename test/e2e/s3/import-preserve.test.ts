@@ -2,9 +2,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { sign } from "aws4";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
+import { fails, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { fails, PATIENCE_MS, scratch, startCluster } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -14,8 +14,8 @@ import { storedVersions } from "../../../src/frontends/buckets/versions.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -21,10 +21,10 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
+import { builtBinary, fails, PATIENCE_MS, readLines, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, fails, PATIENCE_MS, readLines, scratch, startCluster, textOf, until } from "../harness.ts";
-import { FOURTH_RELEASE, releaseOf, THIRD_RELEASE } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { FOURTH_RELEASE, releaseOf, THIRD_RELEASE } from "../../support/old-release.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -2,8 +2,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
+import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { scratch } from "../harness.ts";
 import { freePort, PROXIES } from "../proxies.ts";
 import { TypedDocument } from "../typed.ts";
 

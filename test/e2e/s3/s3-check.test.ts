@@ -4,7 +4,9 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { S3CheckResult } from "../../../src/verify/s3/check.ts";
 import type { S3Request } from "../../../src/verify/s3/service.ts";
+import { startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 import {
   checksThenWrites,
   dropsConditions,
@@ -13,8 +15,6 @@ import {
   type Send,
   staleReads,
 } from "../../verify/s3/faulty-proxies.ts";
-import { startCluster } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
 
 setDefaultTimeout(600_000);
 

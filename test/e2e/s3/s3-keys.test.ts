@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { S3Client } from "bun";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { judge } from "../../../src/verify/check/judge.ts";
+import { bytesOf, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, putText, startCluster, textOf, until } from "../harness.ts";
-import { NodeFailures } from "../node-failures.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { NodeFailures } from "../../support/node-failures.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 import { recordRequests } from "../s3-history.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

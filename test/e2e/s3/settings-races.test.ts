@@ -1,9 +1,9 @@
 /** Puts race against changes of settings, with several gateways on a port, a separate old one, and a frozen one (P64). */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 import { KEY, start } from "./gateway-port.ts";
 
 setDefaultTimeout(4 * PATIENCE_MS);

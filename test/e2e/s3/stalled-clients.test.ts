@@ -6,9 +6,9 @@ import { connect } from "../../../src/client/connect.ts";
 import { INLINE_BYTES_MAX } from "../../../src/core/limits.ts";
 import { batchCodec } from "../../../src/core/wire/codec.ts";
 import { readOf } from "../../adapters/conformance/session.ts";
+import { bytesOf, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { rawSession } from "../../support/raw-session.ts";
-import { bytesOf, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -10,11 +10,11 @@ import { mapCodec } from "../../../src/core/wire/codec.ts";
 import { type ClusterMap, Want } from "../../../src/core/wire/messages.ts";
 import { type ServedDataNode, serveDataNode } from "../../../src/datanode/serve.ts";
 import { type ServedSuperNode, serveSuperNode } from "../../../src/supernode/serve.ts";
+import { credentialsIn, Intruder, stolenFrom } from "../../support/intruder.ts";
 import { until } from "../../support/patience.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { forged, type Impostor, startImpostor } from "../impostor.ts";
-import { credentialsIn, Intruder, stolenFrom } from "../intruder.ts";
 
 setDefaultTimeout(600_000); // for busy machines
 

@@ -6,8 +6,7 @@ import { onBehalfOf } from "../../../src/core/access/credentials.ts";
 import type { Credentials } from "../../../src/core/ports.ts";
 import { Want } from "../../../src/core/wire/messages.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { codeFrom } from "../../support/refusal.ts";
-import { bytesOf, PATIENCE_MS, putText, startCluster, until } from "../harness.ts";
+import { bytesOf, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
 import {
   calls,
   commands,
@@ -20,7 +19,8 @@ import {
   refuseDisk,
   stolenFrom,
   strangers,
-} from "../intruder.ts";
+} from "../../support/intruder.ts";
+import { codeFrom } from "../../support/refusal.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -11,10 +11,10 @@ import { certifiedNameOf } from "../../../src/core/access/keys.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { Credentials } from "../../../src/core/ports.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
+import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { credentialsIn, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
-import { credentialsIn, stolenFrom } from "../intruder.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -17,10 +17,10 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { Intruder, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
-import { Intruder, stolenFrom } from "../intruder.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(PATIENCE_MS);

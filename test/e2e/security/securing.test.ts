@@ -4,8 +4,8 @@ import { ERRORS, Exit, isErrorCode } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
+import { builtBinary, bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf } from "../harness.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(PATIENCE_MS);

@@ -6,8 +6,8 @@ import { status } from "@grpc/grpc-js";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { bytesOf, PATIENCE_MS, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { bytesOf, PATIENCE_MS, putText, startCluster, textOf } from "../harness.ts";
 import { batchOf, codeOfCall, endOf, PlainClient } from "../plain-client.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

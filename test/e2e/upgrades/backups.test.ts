@@ -4,10 +4,10 @@ import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../harness.ts";
-import { releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { statusOf } from "../../host/minio/requests.ts";
 import { launch } from "../../host/minio/server.ts";
 import { policyOf, statement } from "../../host/minio/writer.ts";
+import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-import { builtBinary } from "../harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
 
 const newDir = temporaryDirs();
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { S3 } from "@aws-sdk/client-s3";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 function temporary() {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 test.if(LONG)(

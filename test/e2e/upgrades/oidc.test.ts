@@ -8,11 +8,11 @@ import { groupIds, has, OVERAGE, textOf } from "../../frontends/iam/oidc/policie
 import { TestProvider } from "../../frontends/iam/oidc/test-provider.ts";
 import { assume, tryKey } from "../../frontends/iam/oidc/web-identity.ts";
 import { launch } from "../../host/minio/server.ts";
+import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-import { builtBinary } from "../harness.ts";
-import { FIFTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(600_000);
 const newDir = temporaryDirs();

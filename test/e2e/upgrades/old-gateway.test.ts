@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, PATIENCE_MS, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, startCluster } from "../harness.ts";
-import { FOURTH_RELEASE, releaseOf, SECOND_RELEASE, SIXTH_RELEASE } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { FOURTH_RELEASE, releaseOf, SECOND_RELEASE, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 test.if(LONG)(
   "an old gateway serves nothing of a bucket with a Deny, and an old command that turns public off ends anonymous reads",

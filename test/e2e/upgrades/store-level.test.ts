@@ -9,9 +9,9 @@ import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
+import { builtBinary, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, putText, startCluster, textOf, until } from "../harness.ts";
-import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
+import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

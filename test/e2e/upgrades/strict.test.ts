@@ -1,10 +1,10 @@
 /** Strict buckets and a binding retention beside version 0.5.0. */
 import { expect, test } from "bun:test";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../harness.ts";
-import { releaseOf, SIXTH_RELEASE } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 

@@ -2,10 +2,10 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { builtBinary, PATIENCE_MS, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 

@@ -14,11 +14,11 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
+import { builtBinary, bytesOf, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIRST_RELEASE, releaseOf, SECOND_RELEASE, THIRD_RELEASE } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
-import { builtBinary, bytesOf, startCluster } from "../harness.ts";
-import { FIRST_RELEASE, releaseOf, SECOND_RELEASE, THIRD_RELEASE } from "../old-release.ts";
-import { S3Gateway } from "../s3-gateway.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../../src/frontends/console/models/client-configs.ts";
 import { addUser, attachPolicies } from "../../../src/frontends/iam/users/changes.ts";
-import { scratch } from "../../e2e/harness.ts";
+import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { SharedConsole } from "./shared-console.ts";

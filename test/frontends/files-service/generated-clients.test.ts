@@ -6,7 +6,7 @@ import { KIB } from "../../../src/core/limits.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { judge } from "../../../src/verify/check/judge.ts";
-import { readLines, startCluster, until } from "../../e2e/harness.ts";
+import { readLines, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { endOf, PlainFiles, PROTO_DIRECTORY } from "./plain-files.ts";

@@ -5,9 +5,9 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { loadFiles } from "../../../src/cli/serve/served-files.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
-import { startCluster, textOf } from "../../e2e/harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../e2e/old-release.ts";
+import { startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
 import { PlainFiles } from "./plain-files.ts";
 
 test.if(LONG)("a new DataNode serves Files in an open cluster of older servers", async () => {

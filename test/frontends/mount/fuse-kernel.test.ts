@@ -6,7 +6,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../e2e/harness.ts";
+import { builtBinary, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canMount, MountPoint, TestMount } from "./harness.ts";
 

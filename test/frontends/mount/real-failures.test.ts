@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { bytesOf, PATIENCE_MS, until } from "../../e2e/harness.ts";
+import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canMount, TestMount } from "./harness.ts";
 import { startTwoMounts, type TwoMounts } from "./two-mounts.ts";

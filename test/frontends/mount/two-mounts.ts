@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { LocalCluster, LocalClusterOptions } from "../../../src/tools/local-cluster.ts";
-import { startCluster } from "../../e2e/harness.ts";
+import { startCluster } from "../../support/harness.ts";
 import { TestMount } from "./harness.ts";
 
 export interface TwoMounts extends AsyncDisposable {

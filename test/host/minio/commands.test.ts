@@ -3,8 +3,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, startSmallCluster, textOf, until } from "../../e2e/harness.ts";
 import { MockBucket } from "../../frontends/s3/mock-bucket.ts";
+import { builtBinary, PATIENCE_MS, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { keyOf, send, statusOf } from "./requests.ts";

@@ -10,10 +10,10 @@ import { UserAdministration } from "../../../src/frontends/iam/users/administrat
 import { sealBody } from "../../../src/frontends/s3/admin/sealed-body.ts";
 import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
-import { until } from "../../e2e/harness.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";

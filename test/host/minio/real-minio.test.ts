@@ -10,9 +10,9 @@ import { isSamePolicy } from "../../../src/frontends/iam/users/named-policies.ts
 import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { readMoveRecord } from "../../../src/host/minio/move-record.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { bytesOf, PATIENCE_MS, until } from "../../e2e/harness.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
+import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";

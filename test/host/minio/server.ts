@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
-import { builtBinary, isRunning, readLines, until } from "../../e2e/harness.ts";
+import { builtBinary, isRunning, readLines, until } from "../../support/harness.ts";
 
 export const ROOT_KEY = { accessKey: "reference", secretKey: "reference-secret" };
 

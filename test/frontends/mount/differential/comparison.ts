@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { type Client, connect } from "../../../../src/client/connect.ts";
 import { run, runCommand } from "../../../../src/tools/run-command.ts";
-import { PATIENCE_MS } from "../../../e2e/harness.ts";
+import { PATIENCE_MS } from "../../../support/harness.ts";
 import { canMount } from "../harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { NAMES, PROCESSES } from "./generate.ts";

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { readFileSync } from "node:fs";
 import { release } from "node:os";
 import { join } from "node:path";
-import { PATIENCE_MS } from "../../../e2e/harness.ts";
+import { PATIENCE_MS } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { Comparison, canCompare } from "./comparison.ts";
 import { DIFFERENCES } from "./differences.ts";

@@ -5,7 +5,7 @@ import { exists, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "../../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../../src/tools/server-process.ts";
-import { makeTree, PATIENCE_MS, until } from "../../../e2e/harness.ts";
+import { makeTree, PATIENCE_MS, until } from "../../../support/harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
 

@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import { runCommand } from "../../../../src/tools/run-command.ts";
-import { PATIENCE_MS, scratch } from "../../../e2e/harness.ts";
+import { PATIENCE_MS, scratch } from "../../../support/harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "../../../../src/tools/run-command.ts";
-import { PATIENCE_MS } from "../../../e2e/harness.ts";
+import { PATIENCE_MS } from "../../../support/harness.ts";
 import { TestMount } from "../harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../../src/tools/repository.ts";
 import { run, runCommand } from "../../../../src/tools/run-command.ts";
-import { PATIENCE_MS, startCluster } from "../../../e2e/harness.ts";
+import { PATIENCE_MS, startCluster } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { TestMount } from "../harness.ts";
 import { canRun } from "./install.ts";

@@ -22,7 +22,7 @@ const POLICIES = {
 async function workplace() {
   await installClients();
   // The harness builds the executable when it is imported.
-  const directory = (await import("../../../e2e/harness.ts")).scratch();
+  const directory = (await import("../../../support/harness.ts")).scratch();
   for (const [name, statement] of Object.entries(POLICIES))
     writeFileSync(join(directory.path, `${name}.json`), JSON.stringify({ Version: "2012-10-17", Statement: [statement] }));
   return directory;

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { S3 } from "@aws-sdk/client-s3";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
-import { bytesOf, makeTree, scratch, startCluster } from "../../../e2e/harness.ts";
-import { NodeFailures } from "../../../e2e/node-failures.ts";
-import { S3Gateway } from "../../../e2e/s3-gateway.ts";
+import { bytesOf, makeTree, scratch, startCluster } from "../../../support/harness.ts";
+import { NodeFailures } from "../../../support/node-failures.ts";
+import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { Receiver } from "../receiver.ts";
 
 const FILES = 60;

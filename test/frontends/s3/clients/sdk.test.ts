@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import type { ChecksumAlgorithm, ObjectAttributes, S3, S3ServiceException } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import { bytesOf } from "../../../e2e/harness.ts";
+import { bytesOf } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { Endpoint } from "./endpoint.ts";

@@ -16,7 +16,7 @@ import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { freePort } from "../../../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../../src/tools/run-command.ts";
-import { bytesOf, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../../e2e/harness.ts";
+import { bytesOf, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 
 setDefaultTimeout(PATIENCE_MS);

@@ -5,11 +5,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from "node:path";
 import { sign } from "aws4";
 import { uriEncoded } from "../../../../src/core/base/uri.ts";
-import { builtBinary, PATIENCE_MS, readLines, until } from "../../../e2e/harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../../e2e/old-release.ts";
 import { type Access, send } from "../../../host/minio/requests.ts";
 import { launch, ROOT_KEY } from "../../../host/minio/server.ts";
+import { builtBinary, PATIENCE_MS, readLines, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../../support/old-release.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { installClients } from "../clients/install.ts";
 import { startMinio } from "./server.ts";

@@ -73,8 +73,8 @@ function describe({ operation, key = "", query = {}, headers = {}, body }: Step)
 
 test.if(LONG)("qdfs answers random requests as MinIO does, except for the listed differences", async () => {
   // The harness builds the executable when it is imported.
-  const { scratch, startCluster } = await import("../../../e2e/harness.ts");
-  const { S3Gateway } = await import("../../../e2e/s3-gateway.ts");
+  const { scratch, startCluster } = await import("../../../support/harness.ts");
+  const { S3Gateway } = await import("../../../support/s3-gateway.ts");
   using directory = scratch();
   await using minio = await startMinio(directory.path);
   await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });

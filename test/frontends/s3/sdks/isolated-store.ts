@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../../../src/verify/chaos/processes/own-namespaces.ts";
-import { builtBinary, bytesOf, scratch, until } from "../../../e2e/harness.ts";
+import { builtBinary, bytesOf, scratch, until } from "../../../support/harness.ts";
 import type { Installed } from "./client.ts";
 import { output } from "./installing.ts";
 

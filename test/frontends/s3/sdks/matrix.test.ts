@@ -7,7 +7,7 @@ import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../../../src/tools/repository.ts";
-import { makeTree, scratch } from "../../../e2e/harness.ts";
+import { makeTree, scratch } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { installClients } from "../clients/install.ts";
 import { CLIENTS } from "./all-clients.ts";

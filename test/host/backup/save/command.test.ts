@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { Exit } from "../../../../src/core/base/errors.ts";
 import { runBackupProcess } from "../../../../src/host/backup-schedule/backup-process.ts";
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, startCluster, until } from "../../../e2e/harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../../e2e/old-release.ts";
-import { S3Gateway } from "../../../e2e/s3-gateway.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, startCluster, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { FIFTH_RELEASE, releaseOf } from "../../../support/old-release.ts";
+import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
 setDefaultTimeout(PATIENCE_MS);

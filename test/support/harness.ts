@@ -1,4 +1,4 @@
-/** Shared by the end-to-end tests: the compiled executable, clusters that run it, and file trees to put into them. */
+/** For tests of real processes: the compiled executable, clusters that run it, and file trees to put into them. */
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -7,8 +7,8 @@ import type { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster.ts";
 import type { CommandOptions, CommandResult } from "../../src/tools/run-command.ts";
-import { LONG } from "../support/long.ts";
-import { removeTree } from "../support/temporary-dirs.ts";
+import { LONG } from "./long.ts";
+import { removeTree } from "./temporary-dirs.ts";
 
 /** For hooks. Real processes are slow on a busy machine. */
 export const PATIENCE_MS = 600_000;

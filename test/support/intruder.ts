@@ -18,7 +18,7 @@ import { mapCodec } from "../../src/core/wire/codec.ts";
 import type { Ballot, ClusterMap, Held, RequestBody } from "../../src/core/wire/messages.ts";
 import { LeaveStep, SecurityMode } from "../../src/core/wire/messages.ts";
 import { heartbeat, joinRequest } from "../supernode/scripted-cluster.ts";
-import { codeFrom } from "../support/refusal.ts";
+import { codeFrom } from "./refusal.ts";
 
 const runtime = realRuntime("quiet");
 const CALL_MS = 60_000;
