@@ -218,7 +218,7 @@ test("shards stay while any file owns their chunk, and a purge frees them", asyn
   const purge = async (path) => {
     await cluster.until(client.remove(path));
     cluster.runtime.advance(1_000);
-    return await cluster.until(client.purge(path, { trash: true, versions: true, uploads: false, olderThanMs: 0 }));
+    return await cluster.until(client.purge(path, { trash: true, versions: true, uploads: false, olderMs: 0 }));
   };
   expect((await purge("/f")).freedBytes).toBe(0);
   cluster.runtime.advance(15_000);
@@ -248,7 +248,7 @@ test.if(LONG).each([COPIES, TWO_ONE].flatMap((code) => [0, 1, 2, 3].map((down) =
     const purge = async (path: string): Promise<void> => {
       await cluster.until(client.remove(path));
       cluster.runtime.advance(1_000);
-      await cluster.until(client.purge(path, { trash: true, versions: true, uploads: false, olderThanMs: 0 }));
+      await cluster.until(client.purge(path, { trash: true, versions: true, uploads: false, olderMs: 0 }));
     };
     const source = await cluster.until(client.get("/f"));
     const upload = await cluster.until(client.uploads.begin("/g", {}, ""));
