@@ -3,8 +3,7 @@
  * Afterwards every answer must have been right: no acknowledged put is lost, no refused operation took effect, and no strong read
  * went back.
  *
- * Short by default. QDFS_LONG=1 runs for minutes, and also tests kills alone and proxied links. QDFS_SEED repeats the faults, but
- * not the timing of the processes.
+ * The runs take minutes, so they are long tests. QDFS_SEED repeats the faults, but not the timing of the processes.
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -67,18 +66,18 @@ async function untilFaults(stderr: ReadableStream): Promise<void> {
 }
 
 describe("qdfs chaos", () => {
-  test(
+  test.if(LONG)(
     "with faults of every kind ends with the verdict ok and leaves nothing behind",
     async () => {
       using dir = scratch();
-      const durationSec = LONG ? 240 : 8;
+      const durationSec = 240;
       const { faults, faultsTotal, operations, check } = await endsWell(dir.path, durationSec);
       // A slow machine makes few faults.
-      expect(faultsTotal).toBeGreaterThan(LONG ? durationSec / 10 : 0);
-      expect(Object.keys(faults).length).toBeGreaterThan(LONG ? 2 : 0);
+      expect(faultsTotal).toBeGreaterThan(durationSec / 10);
+      expect(Object.keys(faults).length).toBeGreaterThan(2);
       expect(operations.put?.ok).toBeGreaterThan(0);
       expect(operations.get?.ok).toBeGreaterThan(0);
-      expect(check.operationsChecked).toBeGreaterThan(LONG ? 2 * durationSec : 1);
+      expect(check.operationsChecked).toBeGreaterThan(2 * durationSec);
       expect(left(dir.path)).toEqual([]);
       expect(processesOf(dir.path)).toEqual([]);
     },

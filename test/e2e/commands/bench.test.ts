@@ -1,4 +1,4 @@
-/** `qdfs bench` as people and scripts use it. */
+/** `qdfs bench` as people and scripts use it. Only the mix `balanced` is a short test. */
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
@@ -36,8 +36,8 @@ async function bench(...args: readonly string[]): Promise<BenchResult> {
   return result;
 }
 
-for (const mix of [...(LONG ? ["read-heavy", "write-heavy"] : []), "balanced", "state-query"]) {
-  test(`${mix} runs without an error and gives its figures`, async () => {
+for (const mix of ["balanced", "read-heavy", "write-heavy", "state-query"]) {
+  test.if(LONG || mix === "balanced")(`${mix} runs without an error and gives its figures`, async () => {
     const result = await bench("--mix", mix, "--clients", "4", "--size", "4KiB");
     expect(result).toMatchObject({
       mix,
@@ -59,12 +59,12 @@ for (const mix of [...(LONG ? ["read-heavy", "write-heavy"] : []), "balanced", "
   });
 }
 
-test("an open loop keeps its rate", async () => {
+test.if(LONG)("an open loop keeps its rate", async () => {
   const { operations } = await bench("--only", "put", "--rate", "100");
   expect(operations.put).toMatchObject({ count: 50, errors: 0 });
 });
 
-test("the history lists each operation, and each get returns what the put of its version wrote", async () => {
+test.if(LONG)("the history lists each operation, and each get returns what the put of its version wrote", async () => {
   using dir = scratch();
   const file = join(dir.path, "history");
   const { operations } = await bench(
@@ -93,13 +93,13 @@ test("the history lists each operation, and each get returns what the put of its
   }
 });
 
-test("the trace has a line per operation, and the report shows its conditions", async () => {
+test.if(LONG)("the trace has a line per operation, and the report shows its conditions", async () => {
   const { stdout } = await cluster.ok(["bench", "--mix", "balanced", "--duration", "200ms", "--files", "5", "--trace"]);
   expect(stdout.toString()).toMatch(/^client \d+ {2}(put|get) {2,3}\/bench\/\w+\/f\d+ {2}dn-\d {2}v\d+ {2}ok/m);
   expect(stdout.toString()).toContain("N=3 W=2 R=2");
 });
 
-test("--cleanup leaves no file behind, not even in the trash, and keeps the trash of others", async () => {
+test.if(LONG)("--cleanup leaves no file behind, not even in the trash, and keeps the trash of others", async () => {
   const other = `${(await bench("--files", "1", "--count", "1")).directory}/f0000000`;
   await cluster.ok(["rm", other]);
   const { directory } = await bench("--operations", "put=3,get,rm", "--cleanup");
@@ -108,7 +108,7 @@ test("--cleanup leaves no file behind, not even in the trash, and keeps the tras
   expect((await cluster.run(["ls", directory])).exit).toBe(3);
 });
 
-test("--cleanup gives no gap to a paused watcher of another directory", async () => {
+test.if(LONG)("--cleanup gives no gap to a paused watcher of another directory", async () => {
   const firstLine = async (...args: readonly string[]) => {
     const { promise, resolve } = Promise.withResolvers<{ position: string }>();
     const watcher = follow(cluster, ["watch", "/photos", ...args], resolve);
@@ -121,7 +121,7 @@ test("--cleanup gives no gap to a paused watcher of another directory", async ()
   expect(await firstLine("--after", position)).toMatchObject({ path: "/photos/a" });
 });
 
-describe("several processes", () => {
+describe.if(LONG)("several processes", () => {
   test("share --count", async () => {
     const rows = await cluster.rows<BenchResult>(["bench", "--only", "put", "--procs", "2", "--count", "51"]);
     expect(rows).toMatchObject([{ count: 51, operations: { put: { count: 51, errors: 0 } } }]);
@@ -185,7 +185,7 @@ describe("several processes", () => {
     await run.gone();
   });
 
-  test.if(LONG)("continue when one of them dies early or late, and the result names it and is judged", async () => {
+  test("continue when one of them dies early or late, and the result names it and is judged", async () => {
     for (const changes of [0, 60]) {
       using dir = scratch();
       const history = join(dir.path, "history");
@@ -223,7 +223,7 @@ describe("several processes", () => {
   });
 });
 
-test("64 writers of one file get their turns", async () => {
+test.if(LONG)("64 writers of one file get their turns", async () => {
   const { operations } = await bench("--only", "put", "--clients", "64", "--files", "1", "--duration", "1s");
   expect(operations.put.errors).toBe(0);
   expect(operations.put.count).toBeGreaterThanOrEqual(64);
@@ -251,7 +251,7 @@ test.if(LONG)("every example of `qdfs help bench` for a cluster runs", async () 
   expect(histogramCounts(join(dir.path, "run.hlog")).put).toBeGreaterThan(0);
 });
 
-test("an output file that cannot be written is reported before the measurement starts", async () => {
+test.if(LONG)("an output file that cannot be written is reported before the measurement starts", async () => {
   for (const flag of ["--html", "--histogram", "--history"]) {
     const { stderr } = await fails(cluster, Exit.LOCAL, ["bench", flag, "/nowhere/to/be/found"]);
     expect(stderr.toString()).not.toContain("measuring");

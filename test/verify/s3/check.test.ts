@@ -86,7 +86,7 @@ function shownFor(wanted: string, { violations }: S3CheckResult): string[] | und
   return violations.find(({ feature }) => feature === wanted)?.operations.map(({ kind, status }) => `${kind} ${status}`);
 }
 
-test.each([
+test.if(LONG).each([
   [2, 3_000],
   [8, 1_000],
   [64, 400],
@@ -97,14 +97,14 @@ test.each([
   expect(failureOfS3Check(result)).toBeUndefined();
 });
 
-test("a stale read is shown with three requests, and no condition is blamed for it", async () => {
+test.if(LONG)("a stale read is shown with three requests, and no condition is blamed for it", async () => {
   const result = await check(staleReads);
   expect(shownFor("put-get", result)).toEqual(["put 200", "put 200", "get 200"]);
   expect([...featuresThatAre("racy", result), ...featuresThatAre("ignored", result)]).toEqual([]);
   expect(failureOfS3Check(result)?.code).toBe("VIOLATION");
 });
 
-test("conditions that a proxy drops are ignored", async () => {
+test.if(LONG)("conditions that a proxy drops are ignored", async () => {
   const result = await check(dropsConditions);
   expect(featuresThatAre("ignored", result)).toEqual(CONDITIONS);
   expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head"]);
@@ -113,7 +113,7 @@ test("conditions that a proxy drops are ignored", async () => {
   expect(result.verdict).toBe("violated");
 });
 
-test("conditions that a proxy checks before it writes are racy", async () => {
+test.if(LONG)("conditions that a proxy checks before it writes are racy", async () => {
   const result = await check(checksThenWrites, { durationMs: 4 * DURATION_MS });
   expect(featuresThatAre("racy", result)).toEqual(
     expect.arrayContaining(CONDITIONS.filter((name) => name !== "delete-if-match")),
@@ -123,7 +123,7 @@ test("conditions that a proxy checks before it writes are racy", async () => {
   expect(shownFor("put-if-match", result)).toEqual(["put 200", "put 200", "put 200"]);
 });
 
-test("conditions that a store rejects are not supported, which is no violation", async () => {
+test.if(LONG)("conditions that a store rejects are not supported, which is no violation", async () => {
   const result = await check(
     (send) => async (request) => (isConditional(request) ? refuse(501, "NotImplemented") : send(request)),
   );
@@ -131,7 +131,7 @@ test("conditions that a store rejects are not supported, which is no violation",
   expect(result.verdict).toBe("ok");
 });
 
-test("a completion that revives a deleted object has ignored its condition", async () => {
+test.if(LONG)("a completion that revives a deleted object has ignored its condition", async () => {
   const revives =
     (send: Send): Send =>
     async (request) => {
@@ -141,7 +141,7 @@ test("a completion that revives a deleted object has ignored its condition", asy
   expect(featuresThatAre("ignored", await check(revives))).toEqual(["complete-if-match-deleted"]);
 });
 
-test("a store that takes a delete marker for an object is wrong without any race", async () => {
+test.if(LONG)("a store that takes a delete marker for an object is wrong without any race", async () => {
   const markers = new Set<string>();
   const result = await check((send) => async (request) => {
     if (request.method === "DELETE" && request.query === undefined) markers.add(request.key);
@@ -150,7 +150,7 @@ test("a store that takes a delete marker for an object is wrong without any race
   expect(featuresThatAre("violated", result)).toEqual(["put-if-none-match", "complete-if-none-match"]);
 });
 
-test("a bucket that fills up after the probe passes no feature, and the report names the error", async () => {
+test.if(LONG)("a bucket that fills up after the probe passes no feature, and the report names the error", async () => {
   const full =
     (send: Send): Send =>
     async (request) =>
@@ -163,17 +163,17 @@ test("a bucket that fills up after the probe passes no feature, and the report n
   expect(s3CheckLines(result).join("\n")).toMatch(/\d +b +403 QuotaExceeded/);
 });
 
-test("a quota that is exceeded with the status 400 does not make a feature unsupported", async () => {
+test.if(LONG)("a quota that is exceeded with the status 400 does not make a feature unsupported", async () => {
   const exceeded = refuse(400, "XMinioAdminBucketQuotaExceeded");
   const result = await check((send) => async (request) => (isConditional(request) ? exceeded : send(request)), { durationMs: 1 });
   expect(featuresThatAre("unknown", result)).toEqual(CONDITIONS);
 });
 
-test("a full disk is not reported as an unreachable service", async () => {
+test.if(LONG)("a full disk is not reported as an unreachable service", async () => {
   await expect(check(() => async () => refuse(507, "InsufficientStorage"))).rejects.toMatchObject({ code: "STORAGE_FULL" });
 });
 
-test("a stale listing is a violation of listings only", async () => {
+test.if(LONG)("a stale listing is a violation of listings only", async () => {
   const result = await check((send) => {
     const cached = staleReads((request) => send({ ...request, key: "" }));
     return (request) => (request.key === "" ? cached({ ...request, key: request.query?.prefix ?? "" }) : send(request));
@@ -181,7 +181,7 @@ test("a stale listing is a violation of listings only", async () => {
   expect(featuresThatAre("violated", result)).toEqual(["list", "mixed"]);
 });
 
-test("a content with one wrong byte is a violation", async () => {
+test.if(LONG)("a content with one wrong byte is a violation", async () => {
   const result = await check(
     (send) => (request) =>
       send(request.method === "PUT" ? { ...request, body: Buffer.from(request.body ?? []).fill(0, 50, 51) } : request),
@@ -189,7 +189,7 @@ test("a content with one wrong byte is a violation", async () => {
   expect(s3CheckLines(result).join("\n")).toContain("64 bytes that nobody wrote");
 });
 
-test("a write with a timeout or a server error may take effect late or never, and is not sent again", async () => {
+test.if(LONG)("a write with a timeout or a server error may take effect late or never, and is not sent again", async () => {
   const written: string[] = [];
   const unreliable =
     (send: Send, { random, timers }: FakeRuntime): Send =>
@@ -206,7 +206,7 @@ test("a write with a timeout or a server error may take effect late or never, an
   expect(new Set(written).size).toBe(written.length);
 });
 
-test.each([
+test.if(LONG).each([
   ["are lost", refuse(404, "NoSuchKey"), "violated"],
   ["cannot be read", refuse(500, "InternalError"), "unknown"],
 ] as const)("the final reads notice objects that %s", async (_, response, verdict) => {
@@ -217,28 +217,28 @@ test.each([
   expect((await check(failsLater, { support: {} })).verdict).toBe(verdict);
 });
 
-test("a short run continues until it has reached every feature, and is undecided if it is stopped before", async () => {
+test.if(LONG)("a short run continues until it has reached every feature, and is undecided if it is stopped before", async () => {
   expect((await check((send) => send, { durationMs: 1 })).verdict).toBe("ok");
   let calls = 0;
   expect(failureOfS3Check(await check((send) => send, { stopped: () => calls++ > 100 }))?.code).toBe("UNDECIDED");
 });
 
-test("a wrong key is an error, not a verdict", async () => {
+test.if(LONG)("a wrong key is an error, not a verdict", async () => {
   await expect(check(() => async () => refuse(403, "InvalidAccessKeyId"))).rejects.toMatchObject({ code: "NOT_ALLOWED" });
 });
 
-test("a run without concurrent writes does not clear a racy condition", async () => {
+test.if(LONG)("a run without concurrent writes does not clear a racy condition", async () => {
   const result = await check(checksThenWrites, { clients: 1 });
   expect(featuresThatAre("unknown", result)).toEqual(CONDITIONS);
   expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head", "mixed"]);
 });
 
-test.each(["RequestTimeout", "ExpiredToken"])("400 %s does not mean that a feature is not supported", async (code) => {
+test.if(LONG).each(["RequestTimeout", "ExpiredToken"])("400 %s does not mean that a feature is not supported", async (code) => {
   const result = await check((send) => async (request) => (isConditional(request) ? refuse(400, code) : send(request)));
   expect(featuresThatAre("unknown", result)).toEqual(CONDITIONS);
 });
 
-test.each([
+test.if(LONG).each([
   ["after a put during the upload, which AWS allows", true],
   ["without a put during the upload", false],
 ])("the report tells whether a completion was lost %s", async (_, afterPut) => {
@@ -260,7 +260,7 @@ test.each([
   expect([verdict, reason.includes("AWS allows")]).toEqual(["violated", afterPut]);
 });
 
-test("a completion with the status 200 and an error in its body is no success", async () => {
+test.if(LONG)("a completion with the status 200 and an error in its body is no success", async () => {
   const result = await check((send) => async (request) => {
     const response = await send(request);
     return request.method === "POST" ? respond(200, `\n \n${response.body}`) : response;
@@ -268,8 +268,8 @@ test("a completion with the status 200 and an error in its body is no success", 
   expect(result).toMatchObject({ verdict: "ok", unknownOutcomes: 0 });
 });
 
-test.each(RARE_DEFECTS)("the shortest run finds %s at a rate of 10 percent", async (_, defect, feature, verdict) => {
-  for (let seed = 1; seed <= (LONG ? 10 : 1); seed++) {
+test.if(LONG).each(RARE_DEFECTS)("the shortest run finds %s at a rate of 10 percent", async (_, defect, feature, verdict) => {
+  for (let seed = 1; seed <= 10; seed++) {
     const runtime = new FakeRuntime(seed);
     const result = await check((send) => defect(send, () => runtime.random.unit() < 0.1), { durationMs: 1 }, runtime);
     expect(featuresThatAre(verdict, result)).toContain(feature);
@@ -277,7 +277,7 @@ test.each(RARE_DEFECTS)("the shortest run finds %s at a rate of 10 percent", asy
   }
 });
 
-test("a service that is too slow to give enough evidence within the bound is undecided", async () => {
+test.if(LONG)("a service that is too slow to give enough evidence within the bound is undecided", async () => {
   const slow =
     (send: Send, { timers }: FakeRuntime): Send =>
     (request) =>
