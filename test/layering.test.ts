@@ -301,6 +301,13 @@ describe("clocks and the console", () => {
   });
 });
 
+describe("errors", () => {
+  test("are told from bugs with isOperatingFailure, and not by comparing their code with undefined", () => {
+    const comparisons = /\bcodeOf\([\w.]+\) [!=]== undefined/g;
+    expect(offenders(({ text }) => [...text.matchAll(comparisons)].map((match) => match[0]))).toEqual([]);
+  });
+});
+
 describe("files", () => {
   test("have named exports and do not re-export, except for the library's entry point", () => {
     const broken = offenders(({ file, text }) => {

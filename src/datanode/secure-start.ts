@@ -9,7 +9,7 @@ import { credentialsOf, serverCredentials } from "../core/access/credentials.ts"
 import { Gatekeeper } from "../core/access/gatekeeper.ts";
 import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../core/access/keys.ts";
 import type { Token } from "../core/access/token.ts";
-import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../core/base/errors.ts";
 import { isOpen } from "../core/cluster/accounts.ts";
 import { validateLineage } from "../core/cluster/map/lineage.ts";
 import { isNewerMap } from "../core/cluster/map/map.ts";
@@ -39,7 +39,7 @@ export async function keysOf(
   } catch (error) {
     if (codeOf(error) === "WRONG_CLUSTER")
       throw new QdfsError("ACCESS_DENIED", `the token is not for the cluster of the data in ${dataDir.path}`);
-    if (known === undefined || codeOf(error) === undefined) throw error;
+    if (known === undefined || !isOperatingFailure(error)) throw error;
     runtime.log.info("this DataNode keeps its keys", { why: messageOf(error) });
     return known;
   }

@@ -6,7 +6,7 @@
  * * If the disk fails or another SuperNode has replaced this one, `onFatal` stops all parts.
  */
 
-import { codeOf } from "../core/base/errors.ts";
+import { isOperatingFailure } from "../core/base/errors.ts";
 import type { NodeNumber } from "../core/base/ids.ts";
 import type { Retention } from "../core/cluster/retention/retention.ts";
 import type { ReportedTime } from "../core/cluster/time/reported-time.ts";
@@ -93,7 +93,7 @@ export function assemble(parts: SuperNodeParts, time: ReportedTime, leader: () =
       try {
         peers.learn(await nodes.newerMap(number, PROBE_MS));
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
       }
     };
     await Promise.all(known.map.nodes.map(({ number }) => ask(number)));

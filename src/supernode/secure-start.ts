@@ -14,7 +14,7 @@ import { recoveredKey } from "../core/access/recovery-key.ts";
 import { S3Secrets } from "../core/access/s3-keys.ts";
 import { SUPERNODES_TLS_NAME } from "../core/access/server-names.ts";
 import { NO_BYTES } from "../core/base/bytes.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../core/base/errors.ts";
 import { isOpen } from "../core/cluster/accounts.ts";
 import { FIRST_SUPERNODE, memberWith, superNodeName } from "../core/cluster/map/supernodes.ts";
 import type { Random, Runtime } from "../core/ports.ts";
@@ -193,7 +193,7 @@ async function sealedKeysOf(
       const { recovery } = (await askIntroduction(runtime, address)).more;
       return typeof recovery === "string" ? [Buffer.from(recovery, "base64")] : [];
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return []; // the recovery that follows reports what is wrong with this server
     }
   });

@@ -4,7 +4,7 @@
  * listed later. A SuperNode uses the outside world only through ports.
  */
 
-import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../core/base/errors.ts";
 import { VERSION } from "../core/base/version.ts";
 import { isOpen } from "../core/cluster/accounts.ts";
 import { withEncryption } from "../core/cluster/levels/encryption.ts";
@@ -187,7 +187,7 @@ export class SuperNode implements SuperNodeCalls {
           "--auto-purge has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",
         );
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (!this.#stopped) runtime.log.warn("the leader has not taken the flags for retention", { error: messageOf(error) });
     }
   }

@@ -13,7 +13,7 @@ import {
   writevSync,
 } from "node:fs";
 import { join } from "node:path";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { finishRescue, type JournalFile, NOTE_SUFFIX, type RescueFile, rescueOf } from "../../core/base/journal.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
@@ -133,7 +133,7 @@ export function rescueAbandoned(directory: string, bytesMax: number, log: Log): 
       }
       removeFile(journal);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       log.warn("a killed mount had not stored a file; the next mount tries again to rescue it", {
         journal,
         why: messageOf(error),

@@ -1,6 +1,6 @@
 /** Reads and writes of the files of a spool. Failures of the disk become a QdfsError LOCAL_FILE or STORAGE_FULL. */
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { isOutOfSpace, systemCode } from "./files/file-failure.ts";
 import { PRIVATE_FILE } from "./private-directory.ts";
 
@@ -18,7 +18,7 @@ export function withFile<T>(path: string, flags: number | string, use: (file: nu
 }
 
 export function spoolFailure(error: unknown, path: string): unknown {
-  if (error instanceof QdfsError || systemCode(error) === "") return error;
+  if (isOperatingFailure(error) || systemCode(error) === "") return error;
   return new QdfsError(isOutOfSpace(error) ? "STORAGE_FULL" : "LOCAL_FILE", `the spool failed: ${messageOf(error)}`, { path });
 }
 

@@ -1,7 +1,7 @@
 /** Carries the S3 keys and users of an open cluster over into the secure one. It can be repeated after an interruption. */
 
 import type { Client } from "../../client/client.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import { ROOT_ACCOUNT, USERS_ACCOUNT, validateAccountName } from "../../core/cluster/accounts.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type OpenKey, readOpenKeys } from "../../frontends/iam/keys/open-keys.ts";
@@ -45,7 +45,7 @@ function isAccountName(name: string): boolean {
     validateAccountName(name);
     return true;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return false;
   }
 }

@@ -1,6 +1,6 @@
 /** What `qdfs server` does on a directory of MinIO: the copy before S3 is served, and `--remove-minio` afterwards. */
 import { join } from "node:path";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import type { Timers } from "../../core/ports.ts";
@@ -69,7 +69,7 @@ export class MinioTakeover implements StartupHooks {
       if (services.canEncrypt) output.notice("only the copy is encrypted. MinIO's files stay readable until --remove-minio");
       output.notice("to back up the new store with its users and settings, use `qdfs backup --to`, or add --backup-to");
     } catch (error) {
-      if (!signal.aborted || codeOf(error) === undefined) throw error;
+      if (!signal.aborted || !isOperatingFailure(error)) throw error;
       output.notice("the copy of MinIO's data is not finished. The next start continues it");
     } finally {
       await client.close();

@@ -1,6 +1,6 @@
 /** The front end of `qdfs up`: the S3 gateway and, for other machines, the web console. */
 
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
@@ -126,7 +126,7 @@ function minioKeyOrProblem(): AccessKey | string | undefined {
   try {
     return minioKey();
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return messageOf(error);
   }
 }

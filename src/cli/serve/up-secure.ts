@@ -1,6 +1,6 @@
 /** Provisions the cluster of a secure `qdfs up`, which may have been open until this start. */
 
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { formatMany, isLoopback, parseAddress } from "../../core/base/units.ts";
 import { isRootAccount } from "../../core/cluster/accounts.ts";
 import { IF_DATA_IS_LOST } from "../../core/cluster/map/salvage.ts";
@@ -46,7 +46,7 @@ async function adoptUsers(
     notice(`the secure cluster has adopted ${formatMany(added.users, "S3 user")}, with groups, policies and service accounts`);
     for (const reason of leftOut) notice(`left out ${reason}`);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     const isMissing = !isFirstStart && codeOf(error) === "QUORUM_UNAVAILABLE";
     notice(`the S3 users could not be checked: ${messageOf(error)}. ${isMissing ? IF_DATA_IS_LOST : "Run: qdfs user adopt"}`);
   }

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
-import { codeOf, Exit, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { codeOf, Exit, isOperatingFailure, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatDuration, formatFiles, formatSize } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -51,7 +51,7 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
   const record = (run: Omit<BackupRun, "target" | "startedAtMs">): Promise<void> =>
     recordBackupRun(client, runtime, { target, address, targetFlags, isScheduled, startedAtMs, cron, ...run }).catch(
       (error: unknown) => {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         warn(output, `\`qdfs doctor\` will not know of this run: ${messageOf(error)}`);
       },
     );

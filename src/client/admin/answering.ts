@@ -1,5 +1,5 @@
 /** Finds out which servers are serving by asking them directly, so no leader is needed. */
-import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { type ObservedMap, withHealth } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
@@ -30,7 +30,7 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
           events.push(number);
         },
         (error: unknown) => {
-          if (codeOf(error) === undefined) throw error;
+          if (!isOperatingFailure(error)) throw error;
           events.push("failed");
         },
       );

@@ -3,7 +3,7 @@
  * and replicas about files. Changes nothing.
  */
 
-import { codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { withHealth } from "../../core/cluster/health/health.ts";
 import { forkAmong, type NodeHistory } from "../../core/cluster/map/fork.ts";
@@ -68,7 +68,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     .call((server) => server.status({ eventual: false, partitions: true, workers: true }))
     .catch((error: unknown): StatusReply | undefined => {
       // If a SuperNode denies access, all servers will. That is a problem of our credentials, not of the cluster's health.
-      if (codeOf(error) === undefined || codeOf(error) === "ACCESS_DENIED") throw error;
+      if (!isOperatingFailure(error) || codeOf(error) === "ACCESS_DENIED") throw error;
       return undefined;
     });
   await holder.refresh();
@@ -204,7 +204,7 @@ function getMap(server: SuperNodeApi, events: EventQueue<MapReply | string>): vo
   server.getMap().then(
     (reply) => events.push(reply),
     (error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       events.push(messageOf(error));
     },
   );

@@ -7,7 +7,7 @@
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -131,7 +131,7 @@ function currentOf({ ballot, head }: Held): Version | undefined {
   try {
     return decodeHeld(head).current;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return undefined;
   }
 }
@@ -255,7 +255,7 @@ async function withNewestMap<T>({ holder, runtime }: ReadPorts, round: (answerOf
     let isStale = false;
     const found = await round((called) =>
       called.catch((error) => {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         isStale ||= codeOf(error) === "CONFIGURATION_STALE";
         return undefined;
       }),

@@ -1,5 +1,5 @@
 /** Scrub and repair on an operator's request: control calls to every DataNode concerned. */
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import { OPERATION_BUDGET_MS, REPAIR_PATHS_MAX } from "../../core/limits.ts";
@@ -56,7 +56,7 @@ export async function repairAt(ports: ReadPorts, node: NodeNumber, paths: readon
       findings.push(...found.values());
     }
   } catch (error) {
-    if (codeOf(error) === undefined || codeOf(error) === "ACCESS_DENIED") throw error;
+    if (!isOperatingFailure(error) || codeOf(error) === "ACCESS_DENIED") throw error;
     return { node: nodeName(node), findings, unrepaired, failure: messageOf(error) };
   }
   return { node: nodeName(node), findings, unrepaired };

@@ -5,7 +5,7 @@
 
 import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
@@ -130,7 +130,7 @@ export async function replaceNodes(ports: OperatorPorts, failed: readonly Node[]
   try {
     await untilSucceeded(ports, nodes);
   } catch (error) {
-    if (error instanceof QdfsError) await client.vacate({ ...request, cancel: true });
+    if (isOperatingFailure(error)) await client.vacate({ ...request, cancel: true });
     throw error;
   }
   for (const node of nodes) await declareDead(ports, node, acceptLoss);

@@ -1,7 +1,7 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -112,7 +112,7 @@ export class ChunkStores {
     try {
       return Boolean((await recording).noted);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) === "CONFIGURATION_STALE") void this.#holder.refresh();
       this.#runtime.log.debug("a stripe was not recorded", { node, chunk: record.chunk, why: messageOf(error) });
       return false;
@@ -171,7 +171,7 @@ export class ChunkStores {
         verified = await this.#readShards(node, wanted, stripe, signal, allocate);
         return verified;
       } catch (error) {
-        if (codeOf(error) === undefined || signal.aborted) throw error;
+        if (!isOperatingFailure(error) || signal.aborted) throw error;
         this.#runtime.log.debug("the shards of a chunk could not be read", { node, chunk, why: messageOf(error) });
         return await this.#fetch("fetch chunk", node, chunk, { signal, allocate });
       }
@@ -276,7 +276,7 @@ export class ChunkStores {
         const digest = await this.#bulk.chunkDigest(this.#peers.http(node), chunk, signal);
         return digest === sha256(bytes) ? "same" : "other";
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
       }
     }
     return "missing";

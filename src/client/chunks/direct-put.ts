@@ -5,7 +5,7 @@
  * Nothing is retried. After any failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { type Code, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
@@ -119,7 +119,7 @@ export class DirectPut implements StoringChunk {
         () => outcomes.push({ node, isDone: true }),
         (error: unknown) => {
           runtime.log.debug("a shard was not stored", { node, shard, why: messageOf(error) });
-          outcomes.push({ node, isDone: false, ...(codeOf(error) === undefined && { error }) });
+          outcomes.push({ node, isDone: false, ...(!isOperatingFailure(error) && { error }) });
         },
       );
     }

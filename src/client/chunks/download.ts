@@ -8,7 +8,7 @@
 import { checksumOf } from "../../core/base/checksum.ts";
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -304,7 +304,7 @@ class ChunkGet {
   }
 
   #failed(node: NodeNumber, error: unknown): void {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     this.#causes.set(node, error);
     reportBadCopy(this.#ports, node, this.#wanted, error);
     this.#askNext();

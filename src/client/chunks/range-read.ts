@@ -11,7 +11,7 @@
  */
 
 import { retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, hasCode, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, hasCode, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { type AllocateBytes, type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -82,7 +82,7 @@ export async function readRange(ports: RangePorts, wanted: ChunkRange, buffers?:
     await new StripeRanges(ports, wanted.chunk, answer, node).fill(wanted.start, target);
     return target;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     ports.runtime.log.debug("a range could not be read without its chunk", { chunk: wanted.chunk, why: messageOf(error) });
     return undefined; // the memory is not reused, because late answers may still write to it
   }
@@ -240,7 +240,7 @@ class StripeRanges {
       const answer = await requestRange(this.#ports, { node, timeoutMs, allocate }, asked);
       return answer instanceof Uint8Array ? answer : undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (isFaultOfCopy(error)) {
         stores.report(node, name);
         stores.report(this.#replica, this.#chunk); // a holder that has never heard of the shard tells nobody

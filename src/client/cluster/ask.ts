@@ -1,4 +1,4 @@
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { READ_HEDGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -74,7 +74,7 @@ export async function askWithHedging<Answer>(
       if (next < order.length && mayGoOn()) askNext();
     } else if ("answer" in event) return event;
     else {
-      if (codeOf(event.error) === undefined) throw event.error;
+      if (!isOperatingFailure(event.error)) throw event.error;
       causes.set(event.node, event.error);
       askNext();
     }

@@ -1,7 +1,7 @@
 /** Asks replicas with the newest map. If a replica refuses our map as stale, fetches a newer one and asks again. */
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
@@ -63,7 +63,7 @@ export async function askReplicas<Answer>(
       });
       return { ...asked, configuration };
     } catch (error) {
-      if (codeOf(error) === undefined || staleAt === undefined || clock.monotonicMs() >= endMs) throw error;
+      if (!isOperatingFailure(error) || staleAt === undefined || clock.monotonicMs() >= endMs) throw error;
       await holder.refresh(nodeOf(holder.map, staleAt).grpc);
       await waitBeforeRetry({ holder, runtime }, path, configuration, tries);
     }

@@ -1,5 +1,5 @@
 /** Asks the DataNodes for a bucket's rules on writes. This is for tokens that may not read the bucket's settings. */
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { bucketName } from "../../core/base/register-name.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -18,7 +18,7 @@ export async function askBucketRules({ holder, peers, router }: MutatePorts, dir
       const { rules } = await peers.call(node, configuration, { rules: { directory } }, QUORUM_TIMEOUT_MS);
       if (rules) return rules.settings;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) !== "BAD_REQUEST") failure = error;
     }
   }

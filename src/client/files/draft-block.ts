@@ -1,5 +1,5 @@
 /** A block is a range of a draft (a file's uncommitted version): one chunk, in the local spool or in the cluster, or a hole. */
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { SpoolFile } from "../../core/ports.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { ChunkRead } from "../chunks/download.ts";
@@ -188,7 +188,7 @@ export class Block implements Tenant {
       if (changes === this.#changes) this.#stored = chunk;
     } catch (error) {
       // Closing a draft aborts its uploads. That must not fail the writers of other drafts that are waiting for spool space.
-      if (!this.#isDiscarded || codeOf(error) === undefined) throw error;
+      if (!this.#isDiscarded || !isOperatingFailure(error)) throw error;
     }
   }
 

@@ -11,7 +11,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import type { DetailsOf } from "../../core/base/error-details.ts";
-import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/register-name.ts";
@@ -188,7 +188,7 @@ class DirectoryMove {
       copy = await this.#takeTarget(plan, target);
     } catch (error) {
       if (codeOf(error) === "OUTCOME_UNKNOWN") throw this.#stopped(error);
-      if (codeOf(error) !== undefined) await dropPlan();
+      if (isOperatingFailure(error)) await dropPlan();
       throw error;
     }
     if (copy !== "blocked") return copy === "lost-race" ? copy : await this.#run(plan, copy, names);

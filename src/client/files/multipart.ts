@@ -12,7 +12,7 @@
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, ignoreFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -229,7 +229,7 @@ export class MultipartUploads {
       await this.abort(of);
       await inBatches(parts, ({ number }) => change(this.#ports, partName(of.path, of.id, number), "remove", {}));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
   }
 

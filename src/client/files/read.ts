@@ -1,7 +1,7 @@
 /** Reads heads and inline content: strong (P11) or eventual. */
 
 import { checksumOf } from "../../core/base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { isCachedAsSettings } from "../../core/base/register-name.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -149,7 +149,7 @@ export async function readEventual(ports: ReadPorts, request: ReadRequest): Prom
     const age = held.ageKnown ? { ageMs: held.ageMs ?? 0 } : {};
     return { ballot: held.ballot, head, content, node, configuration, settled: false, ...age };
   } catch (error) {
-    if (absent === undefined || codeOf(error) === undefined) throw error;
+    if (absent === undefined || !isOperatingFailure(error)) throw error;
     return { ballot: ABSENT, head: undefined, content: undefined, ...absent, settled: false };
   }
 }

@@ -1,4 +1,4 @@
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { OPERATION_BUDGET_MS, PROBE_MS } from "../../core/limits.ts";
@@ -87,7 +87,7 @@ export async function replicaStat(
     // A newer ballot is current, too: it was written after the read.
     return { node: name, state: compareBallots(ballot, current) >= 0 ? "current" : "behind", version, ballot, ...age };
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return { node: name, state: "unreachable", version: 0, cause: messageOf(error) };
   }
 }

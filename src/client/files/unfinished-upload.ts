@@ -4,7 +4,7 @@
  */
 
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { uploadName } from "../../core/base/register-name.ts";
 import { isLive } from "../../core/register/head.ts";
@@ -68,7 +68,7 @@ export async function closeUpload(ports: UploadPorts, { register }: Pick<Unfinis
   try {
     await change(ports, register, "remove", {});
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     ports.runtime.log.debug("a finished upload could not be removed", { register, why: messageOf(error) });
   }
 }

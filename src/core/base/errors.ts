@@ -125,12 +125,20 @@ export function withDetails(error: unknown, details: Details): unknown {
   return detailed;
 }
 
-/** Whether this is an operating failure or a refusal of the cluster, a bucket or S3. Other errors must not be swallowed. */
+/**
+ * Whether this is a failure that can happen, as opposed to a bug. A `catch` must throw every other error again. Code that also
+ * handles the refusals of buckets or S3 uses `isExpected` instead.
+ */
+export function isOperatingFailure(error: unknown): boolean {
+  return error instanceof QdfsError;
+}
+
+/** Whether this is an operating failure, or a refusal of a bucket or S3. Other errors must not be swallowed. */
 export function isExpected(error: unknown): boolean {
   return error instanceof ExpectedError;
 }
 
-/** The code of a QdfsError, or undefined. Code that can also meet errors of buckets or S3 detects bugs with `isExpected`. */
+/** The code of a QdfsError, or undefined for any other error. */
 export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof QdfsError ? error.code : undefined;
 }
@@ -142,7 +150,7 @@ export function hasCode(code: ErrorCode): (error: unknown) => boolean {
 
 /** For `promise.catch(ignoreFailure)`: an operating failure becomes undefined, and a bug is thrown again. */
 export function ignoreFailure(error: unknown): undefined {
-  if (codeOf(error) === undefined) throw error;
+  if (!isOperatingFailure(error)) throw error;
 }
 
 /** True if a conditional write has failed because another writer came first. Nothing was done, so it can be retried. */

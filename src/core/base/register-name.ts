@@ -25,7 +25,7 @@
  *     webhook __provisioned    the digests of what provisioning files have declared
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
-import { codeOf, QdfsError } from "./errors.ts";
+import { isOperatingFailure, QdfsError } from "./errors.ts";
 import type { Path } from "./ids.ts";
 
 const UPLOAD = /^(?:upload [0-9a-f]{16} (\/.+)|multipart (\/.+) [0-9a-f]{16}|part (\/.+) [0-9a-f]{16} \d{5})$/s;
@@ -233,7 +233,7 @@ export function isRegisterName(name: string): boolean {
   try {
     return checkedName(name) === name;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return false;
   }
 }

@@ -3,7 +3,7 @@
  */
 
 import { DATE_MS_MAX, ZONE_CHARS_MAX } from "../limits.ts";
-import { codeOf, QdfsError } from "./errors.ts";
+import { isOperatingFailure, QdfsError } from "./errors.ts";
 import { unquoted } from "./text.ts";
 
 const SIZES: ReadonlyMap<string, number> = new Map([
@@ -156,7 +156,7 @@ export function isAddress(text: string): boolean {
   try {
     return parseAddress(text).host.length <= HOST_CHARS_MAX;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return false;
   }
 }

@@ -4,7 +4,7 @@
  * verified against the stripe (P44). Single shards are verified only to find a damaged one, and before they are decoded.
  */
 import { checksumOf } from "../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import type { ChunkId } from "../base/ids.ts";
 import type { Timers } from "../ports.ts";
 import { EventQueue } from "../routing/event-queue.ts";
@@ -65,7 +65,7 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     }
   };
   const failed = (place: number, error: unknown): void => {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     failures.set(place, error);
     if (isCertain(error)) source.onBad(place);
     if (!abort.signal.aborted) ask(1);
@@ -128,7 +128,7 @@ async function readAroundParity(chunk: ChunkId, stripe: Stripe, source: ShardSou
         const bytes = await source.fetch(place, (sizeBytes) => new Uint8Array(sizeBytes), signal);
         if (isIntact(stripe, place, bytes)) return [[place, bytes]];
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         if (!isCertain(error)) unreachable.push(`shard ${place}: ${messageOf(error)}`);
       }
       return [];

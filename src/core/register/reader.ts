@@ -11,7 +11,7 @@
  * lowest ballot is known to be chosen, and the R answers would have shown anything that was chosen before. Ballots from before
  * the previous configuration are not counted (isCountable).
  */
-import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { isStaleMapError } from "../cluster/map/stale.ts";
 import { LAST_ANSWERS_MS, QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../limits.ts";
@@ -259,7 +259,7 @@ class Reading {
     const timeoutMs = Math.min(this.#leftMs(), QUORUM_TIMEOUT_MS);
     stillHolds(this.#request.path, read.ballot, (body) => this.#request.call(read.node, body, timeoutMs))
       .catch((error: unknown) => {
-        if (!(error instanceof QdfsError)) throw error;
+        if (!isOperatingFailure(error)) throw error;
         return false;
       })
       .then((isHeld) => (isHeld ? this.#resolve(read) : this.#settle()))

@@ -1,5 +1,5 @@
 /** Encodes and decodes messages. */
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import { validateExtents } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
@@ -67,7 +67,7 @@ export function readableHead(bytes: Uint8Array): Head | undefined {
   try {
     return headCodec.decode(bytes);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return undefined;
   }
 }

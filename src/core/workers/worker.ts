@@ -11,7 +11,7 @@
  */
 
 import { nextRunMs, Pauses } from "../base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../base/errors.ts";
+import { isOperatingFailure, messageOf } from "../base/errors.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import type { WorkerReport } from "../wire/messages.ts";
 
@@ -201,7 +201,7 @@ export class Worker {
 
   /** Records a caught operating failure. Any other error is a bug, and is thrown again. */
   recordOrThrow(error: unknown): undefined {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     this.recordFailure(messageOf(error));
   }
 

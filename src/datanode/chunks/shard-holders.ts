@@ -3,7 +3,7 @@
  * fetches shards, and reassembles chunks from them.
  */
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, nodeOf } from "../../core/cluster/map/map.ts";
@@ -79,7 +79,7 @@ export class Holders {
       const missing = new Set(vouched?.missing);
       if (vouched) return shards.map((_, index) => (missing.has(index) ? "missing" : "held"));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) === "STORAGE_FULL" && space !== undefined)
         throw new QdfsError("STORAGE_FULL", `${nodeName(node)} has no room for more shards`);
     }
@@ -108,7 +108,7 @@ export class Holders {
       const bytes = await this.#get(node, shard, request);
       if (checksumOf(bytes) === checksumOfShard(shard)) return bytes;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
     return undefined;
   }
@@ -153,7 +153,7 @@ export class Holders {
       try {
         return await this.#get(node, shard, request);
       } catch (error) {
-        if (codeOf(error) === undefined || request.signal?.aborted) throw error;
+        if (!isOperatingFailure(error) || request.signal?.aborted) throw error;
         if (codeOf(error) !== "NOT_FOUND" && codeOf(error) !== "CORRUPT") failure = error;
       }
     }

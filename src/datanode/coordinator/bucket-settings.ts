@@ -6,7 +6,7 @@
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { bucketName, checkedName, markerOf } from "../../core/base/register-name.ts";
@@ -176,7 +176,7 @@ export class BucketSettings {
     try {
       settings = await this.#read(bucketName(bucket), QUORUM_TIMEOUT_MS);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       log.debug("the settings of a bucket cannot be read now", { bucket, why: messageOf(error) });
       sinceMs = clock.monotonicMs();
     }

@@ -1,7 +1,7 @@
 /** Finds the inline bytes that a proposal must contain: on this replica, or on the next one that holds them. */
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -68,7 +68,7 @@ export class ContentSource {
       if (checksumOf(fetched.content) === version.checksum) return { bytes: fetched.content };
       return { cause: "holds damaged bytes", answered: true };
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return { cause: messageOf(error), answered: false };
     }
   }

@@ -4,7 +4,7 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -236,7 +236,7 @@ export class Rounds {
         if (sequence?.full) tally.no(node, NO_ROOM, "STORAGE_FULL");
         else tally.yes(node);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error; // it may still answer the accept
+        if (!isOperatingFailure(error)) throw error; // it may still answer the accept
       }
     };
     await Promise.all(replicasOf(configuration).map(ask));

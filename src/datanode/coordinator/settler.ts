@@ -2,7 +2,7 @@
  * Settles files (P11), on this node or through another replica. To settle a file is to make sure that W replicas hold its current
  * value. The coordinator also uses this to read other files, such as a bucket's settings, while it changes one.
  */
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -102,7 +102,7 @@ export class Settler {
         const { settled } = await peers.call(node, configuration.number, { settle }, elsewhereMs);
         if (settled) return headOf(settled);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         failure = error;
       }
     }
@@ -122,7 +122,7 @@ export async function anyHead(
       const { held } = await peers.call(node, configuration.number, { read }, QUORUM_TIMEOUT_MS);
       if (held) return isAbsent(held.ballot) ? absentHead(0) : decodeHeld(held.head);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
   }
   return undefined;

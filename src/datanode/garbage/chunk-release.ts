@@ -5,7 +5,7 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { fileOf, partsPrefixOf } from "../../core/base/register-name.ts";
@@ -62,7 +62,7 @@ export class ChunkRelease {
     for (const [position, [node, uploads]] of [...byStore].entries()) {
       const release = { path: fileOf(register), uploads: [...uploads], afterMs: Math.ceil(delayMs) + position * STAGGER_MS };
       peers.call(node, 0, { release }, QUORUM_TIMEOUT_MS).catch((error: unknown) => {
-        if (codeOf(error) === undefined) onFatal(error);
+        if (!isOperatingFailure(error)) onFatal(error);
       });
     }
   }

@@ -1,5 +1,5 @@
 /** Finds the files in which a purge may have something to delete. Scans bypass the cache of heads, which clients need. */
-import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isInternalName, markerOf } from "../../core/base/register-name.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
@@ -56,7 +56,7 @@ async function* scanByName(scan: PurgeScan, prefix: Path): AsyncGenerator<Path, 
     try {
       return isOurs(name) && !hasOnlyLiveVersion(store.held(name)?.head);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return true; // the work on the file reports the failure
     }
   };

@@ -1,7 +1,7 @@
 /** Answers the requests of `qdfs purge`. A step continues between requests, and is abandoned when the client stops polling. */
 
 import { Pauses } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { checkedName, isInternalName, markerOf } from "../../core/base/register-name.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
@@ -106,7 +106,7 @@ export class PurgeService {
     job.step = request.step;
     job.running = this.#run(job.purge, request)
       .catch((error: unknown) => {
-        if (codeOf(error) === undefined) this.#parts.onFatal(error);
+        if (!isOperatingFailure(error)) this.#parts.onFatal(error);
         this.#worker.recordFailure(messageOf(error));
         job.failure = error;
       })

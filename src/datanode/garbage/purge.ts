@@ -9,7 +9,7 @@
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import { assert, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -284,7 +284,7 @@ export class Purge {
       try {
         await work(item);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         this.counts.failures += 1;
         this.#explain(`${fileOf(nameOf(item))}: ${messageOf(error)}`);
       }

@@ -19,7 +19,7 @@
  * cluster time (P59). It is never due before this node has watched it for a while.
  */
 
-import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import { assert, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -178,7 +178,7 @@ export class TombstoneCollector {
       const sinceMs = watched?.operationId === operationId ? watched.sinceMs : this.#parts.runtime.clock.monotonicMs();
       this.#watched.set(path, { ballot, operationId, sinceMs, writtenAtMs: current.version === 0 ? 0 : current.writtenAtMs });
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // a damaged head is repaired elsewhere
+      if (!isOperatingFailure(error)) throw error; // a damaged head is repaired elsewhere
     }
   }
 
@@ -282,7 +282,7 @@ export class TombstoneCollector {
   #askToFetch(node: NodeNumber, { number }: Configuration, path: Path, ballot: Ballot): void {
     if (node === this.#parts.maps.self) return;
     this.#parts.peers.call(node, number, { complete: { path, ballot } }, COMPLETE_MS).catch((error: unknown) => {
-      if (codeOf(error) === undefined) this.#parts.onFatal(error);
+      if (!isOperatingFailure(error)) this.#parts.onFatal(error);
     });
   }
 }

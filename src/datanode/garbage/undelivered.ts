@@ -3,7 +3,7 @@
  * as a gateway would that took over now. No clock is involved.
  */
 import * as v from "valibot";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { ROOT } from "../../core/base/path.ts";
@@ -55,7 +55,7 @@ export class Undelivered {
       }
       return false;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return true;
     }
   }

@@ -3,7 +3,7 @@
  * do not depend on them: a member serves even if no SuperNode answers.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
@@ -176,7 +176,7 @@ export class Heartbeats {
       const map = await this.#supernodes.newerMap(this.#maps.map, this.#maps.self);
       if (map !== undefined) await this.#maps.adopt(map);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("could not adopt the map of another member", { why: messageOf(error) });
     } finally {
       this.#askingPeer = false;

@@ -3,7 +3,7 @@
  * map to nodes with an older one (P5). So a change that has begun reaches all nodes even while the SuperNode is away.
  */
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { PROBE_MS } from "../../core/limits.ts";
@@ -90,7 +90,7 @@ export class MapRefresh {
       const { map } = await this.#peers.call(peer, 0, { map: { generation, version } }, PROBE_MS);
       if (map && map.map.length > 0) await this.#maps.take(map.map, peer);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug(`could not get a newer map from ${nodeName(peer)}`, { why: messageOf(error) });
     }
   }

@@ -4,7 +4,7 @@ import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf, isAwaitingFence } from "../../core/base/error-details.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
@@ -166,7 +166,7 @@ export class SuperNodes {
       const reply = await connection.getMap();
       return reply.map.clusterId === clusterId ? reply : undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return undefined;
     } finally {
       connection.close();

@@ -10,7 +10,7 @@
  * and R=3, a read may return a file that only one replica holds. Scanning one of the others alone would lose it. A replica is
  * scanned only after it has adopted the new configuration, so whatever it accepted in the old one came before its scan.
  */
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { joiningIn } from "../../core/cluster/map/moves.ts";
@@ -111,7 +111,7 @@ async function adoptersAmong(nodes: ReadonlySet<NodeNumber>, maps: AdoptedMap, p
       const { map } = await peers.call(node, 0, { map: { generation, version } }, QUORUM_TIMEOUT_MS);
       if (map && !isNewerMap(ours, { ...ours, generation: map.generation, version: map.version })) adopters.add(node);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
   };
   await Promise.all([...nodes].map(ask));
@@ -138,7 +138,7 @@ async function scan(
       }
     }
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     for (const change of changes) {
       const found = scanned.get(change);
       if (found !== undefined) found.why = `${nodeName(node)}: ${messageOf(error)}`;

@@ -24,7 +24,7 @@
  */
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -303,7 +303,7 @@ export class PartitionMigration {
         if (cause === undefined) have.add(node);
         else causes.push(`${nodeName(node)}: ${cause}`);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         causes.push(`${nodeName(node)}: ${messageOf(error)}`);
       } finally {
         this.#countUnanswered(node, -1);

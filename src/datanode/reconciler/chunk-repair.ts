@@ -9,7 +9,7 @@
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -162,7 +162,7 @@ export class ChunkRepair {
     try {
       if (stripe?.checksum === checksum) return await holders.readToStore(chunk, stripe);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) !== "CORRUPT") return "unknown";
     }
     return answers === others.length ? "lost" : "unknown";

@@ -6,7 +6,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../core/limits.ts";
@@ -102,7 +102,7 @@ export class FileRepair {
       if (head === undefined) return [];
       return versionsOf(head).flatMap((version) => [...chunksOf(version)].map(({ chunk }) => chunk));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return undefined;
     }
   }

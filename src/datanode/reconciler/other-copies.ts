@@ -1,5 +1,5 @@
 /** What the other replicas of a file hold, to compare it with our own copy. */
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -27,7 +27,7 @@ export async function otherCopies(
       const { held } = await peers.call(node, configuration.number, { read: { path, want, version: 0 } }, timeoutMs);
       return held ? { node, ballot: held.ballot, head: held.head } : undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return undefined;
     }
   };

@@ -12,7 +12,7 @@
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { isRegisterName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -165,7 +165,7 @@ export class CatchUp {
       if (answer.map && answer.map.map.length > 0) await this.#maps.take(answer.map.map, peer);
       return answer.map?.generation === generation && answer.map.version >= version;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return false;
     }
   }
@@ -283,7 +283,7 @@ export class CatchUp {
     try {
       return compareBallots(ballot, this.#replica.accepted(path).ballot) > 0;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return true; // the row here cannot be read; taking the file over will report that
     }
   }

@@ -8,7 +8,7 @@
  *
  * The digest of a chunk covers its index row: name, owner, size and checksum.
  */
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkRow, HeldFile } from "../../core/datanode-ports.ts";
 import { operationsNamed } from "../../core/wire/head-summary.ts";
 
@@ -28,7 +28,7 @@ function contentsNamed(head: Uint8Array): readonly string[] {
   try {
     return operationsNamed(head);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return [];
   }
 }

@@ -9,7 +9,7 @@
  * in memory, and a comparison may begin and end anywhere. The data is read from the disk, a page at a time, between commits.
  */
 
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf } from "../../core/cluster/map/map.ts";
@@ -192,7 +192,7 @@ function readable<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return undefined;
   }
 }

@@ -7,7 +7,7 @@
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
  * never shown, the promise check and the write are one step, and no request waits for the fsync of another file.
  */
-import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { Histogram } from "../../core/base/metrics/histogram.ts";
 import type { Erasure, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
@@ -141,7 +141,7 @@ export class Replica {
     try {
       if (!this.#store.choose(path, ballot)) return false;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return false;
     }
     this.#trimmer.chosen(path);

@@ -3,7 +3,7 @@
  * remembers files whose new value may name fewer versions than the one before. Once that value is known to be chosen, the next
  * commit can delete the bytes.
  */
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { NodeStore, Trim } from "../../core/datanode-ports.ts";
 import { KIB } from "../../core/limits.ts";
@@ -71,7 +71,7 @@ export class VersionTrimmer {
     try {
       return operationsNamed(head);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#log.warn("a stored head cannot be read", { path, why: messageOf(error) });
       return undefined;
     }
@@ -92,7 +92,7 @@ function mayDrop(before: Uint8Array, after: Uint8Array): boolean {
     const standsOn = operationsNamed(after, 2)[1] === operationsNamed(before, 1)[0];
     return !standsOn || versionsNamed(after) <= versionsNamed(before);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return true; // damaged head: takeTrims handles it
   }
 }

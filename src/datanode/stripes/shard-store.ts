@@ -7,7 +7,7 @@
 
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
@@ -235,7 +235,7 @@ export class ShardStore {
     // Missing files are not quarantined, because a lost disk would fill the quarantine with millions of empty files.
     if (fault.kind !== "damaged") return;
     this.#change([shard], files.quarantine(shard)).catch((error: unknown) => {
-      if (codeOf(error) === undefined) onFatal(error);
+      if (!isOperatingFailure(error)) onFatal(error);
       else runtime.log.warn("a damaged shard could not be set aside", { shard, why: messageOf(error) });
     });
   }

@@ -7,7 +7,7 @@
  */
 
 import { checksumOf } from "../../core/base/checksum.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
@@ -242,7 +242,7 @@ export class StripeSteps {
         else if (answer !== "held") throw noAnswerError(node);
         vouching.add(place);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         failure = error;
       }
     };
@@ -341,7 +341,7 @@ export class StripeSteps {
         const { stripe } = found;
         return isValidStripe(stripe) && stripe.checksum === checksum && isSameCode(stripe, maps.map.storage) ? stripe : undefined;
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
       }
     }
     return undefined;

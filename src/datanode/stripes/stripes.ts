@@ -3,7 +3,7 @@
  * stripe: which shards it has, and who holds them. As a *holder*, it stores shards for replicas. Without a code, all of it is
  * idle.
  */
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
@@ -117,7 +117,7 @@ export class Stripes {
       this.#reported.set(chunk, fault);
       await this.steps.take(chunk);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // the keeper goes on trying
+      if (!isOperatingFailure(error)) throw error; // the keeper goes on trying
     }
     if (!this.#lacksShards(chunk) && this.#reported.delete(chunk)) copyFaults.repaired(fault);
   }

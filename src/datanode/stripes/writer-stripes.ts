@@ -4,7 +4,7 @@
  */
 
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { codeFor, isSameCode } from "../../core/cluster/capacity/storage.ts";
@@ -163,7 +163,7 @@ export class WriterStripes {
           await stripeRecords.write(attempt, { stripes: [{ ...recorded, stripe: { ...recorded.stripe, unchecked: true } }] });
       });
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // the other replica repeats its hint
+      if (!isOperatingFailure(error)) throw error; // the other replica repeats its hint
     }
   }
 

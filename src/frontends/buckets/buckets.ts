@@ -18,7 +18,7 @@ import type { NamesOptions, VersionId } from "../../client/objects.ts";
 import { requireRole, WRITERS } from "../../core/access/table.ts";
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, lostRace } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, lostRace } from "../../core/base/errors.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { bucketName, fileOf, leftOutName, markerOf, multipartIdOf, policyName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -155,7 +155,7 @@ export class Buckets {
       await this.#withoutDeletion(name, settings);
     } catch (error) {
       // If the cluster does not answer now, the write stands, unless a deletion is known to be running.
-      if (codeOf(error) !== undefined && settings === undefined) return;
+      if (isOperatingFailure(error) && settings === undefined) return;
       if (error instanceof BucketError && error.code === "NoSuchBucket") await this.#client.removeVersion(path, written, {});
       throw error;
     }

@@ -1,7 +1,7 @@
 /** Reads and caches the rules of buckets for a writer that goes on without them, unless it has last seen one that binds it. */
 import type { Client } from "../../client/client.ts";
 import { covers } from "../../core/access/table.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { bucketName } from "../../core/base/register-name.ts";
 import { bindingRules } from "../../core/bucket-settings/binding.ts";
@@ -64,7 +64,7 @@ export class KnownRules {
     try {
       known = { settings: await this.#read(`/${bucket}`, timeoutMs), untilMs };
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       known = { settings: last?.settings, failure: messageOf(error), untilMs };
     } finally {
       this.#reading.delete(bucket);

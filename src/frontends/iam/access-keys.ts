@@ -8,7 +8,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { dayKeyOf } from "../../core/access/s3-keys.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { isUsersAccount } from "../../core/cluster/accounts.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Cancel, Clock, Timers } from "../../core/ports.ts";
@@ -156,7 +156,7 @@ export class AccessKeys {
       knownMs = KNOWN_MS;
       this.#lastRead = "done";
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#lastRead = codeOf(error) === "ACCESS_DENIED" ? "denied" : "failed";
     }
     this.#untilMs = this.#clock.monotonicMs() + knownMs;

@@ -4,7 +4,7 @@ import type { Client } from "../../client/client.ts";
 import { REACH_SUPERNODE_MS } from "../../client/cluster/super-node.ts";
 import type { NamesOptions } from "../../client/objects.ts";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
@@ -124,7 +124,7 @@ export class Catalogue {
       const groups = page?.entries.filter(({ group }) => group) ?? [];
       return new Set([...before, ...groups.map(({ name }) => name.slice(markerOf(directory).length, -1))]);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return undefined;
     }
   }

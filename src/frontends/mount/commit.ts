@@ -17,7 +17,16 @@ import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf, leaseRefusalOf } from "../../core/base/error-details.ts";
-import { assert, codeOf, hasCode, ignoreFailure, lostRace, messageOf, QdfsError } from "../../core/base/errors.ts";
+import {
+  assert,
+  codeOf,
+  hasCode,
+  ignoreFailure,
+  isOperatingFailure,
+  lostRace,
+  messageOf,
+  QdfsError,
+} from "../../core/base/errors.ts";
 import { PATH_BYTES_MAX, QUORUM_TIMEOUT_MS, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import type { Version } from "../../core/wire/messages.ts";
@@ -190,7 +199,7 @@ async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unkn
     const version = versions.find((one) => one.operation.random === operation);
     return version && { version, inline: await inlineOf(client, path, version) };
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return undefined;
   }
 }

@@ -6,7 +6,7 @@
 
 import { leaseGone } from "../../client/files/mutate.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { LineLimit } from "../../core/base/line-limit.ts";
 import { LEASED_LOCKS_MAX } from "../../core/limits.ts";
@@ -325,7 +325,7 @@ export class FileLocks {
       await work();
     } catch (error) {
       if (error instanceof MountError) return; // the commit has logged it
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       const { clock, log } = this.#ports.runtime;
       const more = this.#warnings.next(clock.monotonicMs());
       if (more !== undefined)

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { baseName, joinPath } from "../../core/base/path.ts";
 import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
@@ -113,7 +113,7 @@ export class FilesView implements View {
     try {
       await this.#client.finishMove(directory, { by: this.#options.by, isRename: true });
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#log.warn("an interrupted rename could not be finished", { directory, why: messageOf(error) });
     }
     return await this.#marker(directory);

@@ -5,7 +5,7 @@
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { Pauses, pause } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { FILES_IN_FLIGHT, LEASE_MS } from "../../core/limits.ts";
@@ -269,7 +269,7 @@ export class Locks implements LockCalls {
       if (mayRaise) await client.requireFeature("leases", "locks hold across mounts", RAISE_REACH_MS);
       else await client.refreshMap();
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#keepLocal(error, false);
     }
     return hasFeature(client.map, "leases");

@@ -6,7 +6,7 @@ import type { ChangeResult } from "../../client/types.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { assert, codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { joinPath } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
@@ -149,7 +149,7 @@ class Renaming {
       // With --keep, the temporary name belongs to the bucket's past.
       if (versioned.length > 0 && ownKeepMs(keep) === undefined) await discardTemporary(ports.client, this.#fromPath, moved);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       ports.runtime.log.warn("the versions of a temporary name may stay", { path: this.#fromPath, why: messageOf(error) });
     }
   }

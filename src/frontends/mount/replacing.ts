@@ -1,7 +1,7 @@
 /** Finds out whether the cluster can replace versions (P49), and raises its store level when a mount first needs that. */
 
 import type { Client } from "../../client/client.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { serversWithout } from "../../core/cluster/levels/store-level.ts";
 import type { Clock, Runtime } from "../../core/ports.ts";
@@ -45,7 +45,7 @@ export class Replacing {
     try {
       await this.#client.requireFeature("replacingVersions", "a save can replace its own version", REACH_MS);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#notBeforeMs = this.#clock.monotonicMs() + RETRY_MS;
     }
   }

@@ -1,7 +1,7 @@
 /** Keeps a file that could not be stored in a local rescue file. */
 
 import type { Draft } from "../../client/files/draft.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { finishRescue, type Range, type Rescue, type RescueReport } from "../../core/base/journal.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
@@ -24,7 +24,7 @@ export async function rescue({ runtime, options, spool }: TreePorts, file: OpenF
     const unchanged = unchangedBytes > UNCHANGED_BYTES_MAX ? begun.unchanged : await filler.fill(begun.unchanged);
     return finishRescue({ ...begun, lost, unchanged });
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return { notKept: messageOf(error) };
   }
 }
@@ -69,7 +69,7 @@ class Filler {
     try {
       this.#rescue.file.write(from, Buffer.concat(pieces));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#hasRoom = false;
     }
     return this.#hasRoom;
@@ -79,7 +79,7 @@ class Filler {
   #read(from: number, to: number): Promise<readonly Uint8Array[] | undefined> {
     return new Promise((resolve, reject) => {
       const cancel = this.#timers.after(this.#timeoutMs, () => resolve(undefined));
-      const failed = (error: unknown): void => (codeOf(error) === undefined ? reject(error) : resolve(undefined));
+      const failed = (error: unknown): void => (!isOperatingFailure(error) ? reject(error) : resolve(undefined));
       void this.#draft
         .read(from, to - from)
         .then(resolve, failed)

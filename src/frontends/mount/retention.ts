@@ -7,7 +7,7 @@ import type { Client } from "../../client/client.ts";
 import type { VersionId } from "../../client/objects.ts";
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
@@ -102,7 +102,7 @@ export class Retention {
       await forEachConcurrently(waiting.versions, FILES_IN_FLIGHT, (made) => this.#lock(made));
       return true;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       const isRetried = waiting.tries < TRIES_MAX;
       const what = `the default retention of the bucket, if any, could not be applied${isRetried ? " yet" : ""}`;
       this.#runtime.log.warn(what, { path: node.path, why: messageOf(error) });

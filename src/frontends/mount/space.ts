@@ -1,7 +1,7 @@
 /** What `df` shows. */
 
 import type { Client } from "../../client/client.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import { canHoldBytes } from "../../core/doctor/storage.ts";
 import type { Clock } from "../../core/ports.ts";
 import { NodeState, type StatusReply } from "../../core/wire/messages.ts";
@@ -45,7 +45,7 @@ export class SpaceMeter {
     try {
       space = this.#spaceOf(await this.#client.status({ eventual: true }));
     } catch (error) {
-      if (space === undefined || codeOf(error) === undefined) throw error;
+      if (space === undefined || !isOperatingFailure(error)) throw error;
     }
     this.#known = { space, atMs: this.#clock.monotonicMs() };
     return space;

@@ -1,6 +1,6 @@
 /** Finds out how much a bucket still knows about a time. */
 import type { Client } from "../../client/client.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { isKept } from "../../core/cluster/retention/versioning.ts";
@@ -37,7 +37,7 @@ export async function coverageOf(store: PastStore, name: Path, atMs: number, clo
     const isVersioned = isKept(versioned, atMs) && isKept(versioned, clocks.fastestMs);
     return { doubt: exactness.why, keepsDeleted: isVersioned || (isInTrash && !hasNoTrash) };
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return { doubt: `the settings of the bucket cannot be read (${codeOf(error)})`, keepsDeleted: false };
   }
 }

@@ -24,7 +24,7 @@ import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { connect } from "../../client/connect.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
-import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
@@ -419,7 +419,7 @@ function foreignKey(): QdfsError {
 }
 
 export function asListenFailure(error: unknown, host: string, port: number, flag = "--port"): unknown {
-  if (codeOf(error) !== undefined || !(error instanceof Error) || !("code" in error)) return error;
+  if (isOperatingFailure(error) || !(error instanceof Error) || !("code" in error)) return error;
   if (error.code === "EADDRINUSE")
     return new QdfsError("ADDRESS_IN_USE", `port ${port} is in use; choose another one with ${flag}`, { host, port });
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${error.message}`, { host, port });

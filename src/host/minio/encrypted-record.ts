@@ -3,7 +3,7 @@ import { createHmac } from "node:crypto";
 import { gcm } from "@noble/ciphers/aes.js";
 import { chacha20poly1305, hchacha } from "@noble/ciphers/chacha.js";
 import * as v from "valibot";
-import { QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { openPieces } from "../../frontends/s3/admin/sealed-body.ts";
 import { hasObject, SERVER_CONFIG } from "./directory.ts";
@@ -77,7 +77,7 @@ export async function requireKeyOfVolume(root: string, kmsKey: Uint8Array | unde
     if (!hasObject(root, SERVER_CONFIG)) return;
     record = await recordIn(readObject(root, SERVER_CONFIG));
   } catch (error) {
-    if (error instanceof QdfsError) return; // The survey reports an unreadable record.
+    if (isOperatingFailure(error)) return; // The survey reports an unreadable record.
     throw error;
   }
   try {

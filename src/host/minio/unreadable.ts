@@ -1,6 +1,6 @@
 /** The error for one of MinIO's objects or records that cannot be copied. */
 
-import { QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
@@ -19,7 +19,7 @@ export function unsupported(why: string): QdfsError {
  * concerns only this file.
  */
 export function asReadFailure(error: unknown, file: string): unknown {
-  if (error instanceof QdfsError || systemCodeOf(error) === undefined) return error;
+  if (isOperatingFailure(error) || systemCodeOf(error) === undefined) return error;
   const { message, details } = asLocalFailure(error, file);
   if (systemCodeOf(error) !== "EACCES") return new QdfsError("CORRUPT", `it cannot be read: ${message}`);
   return new QdfsError("LOCAL_FILE", message, { ...details, hint: RUN_AS_OWNER });

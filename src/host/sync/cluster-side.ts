@@ -2,7 +2,7 @@ import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
 import { notArrived } from "../../client/files/preconditions.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
@@ -95,7 +95,7 @@ export class ClusterSide implements TreeSide {
       });
     } catch (error) {
       // A token for one folder cannot read the record, and files must remain readable while its replicas are down.
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#mayHaveLeftOut = true;
     }
   }

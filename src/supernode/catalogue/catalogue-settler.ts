@@ -11,7 +11,7 @@
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
-import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -71,7 +71,7 @@ export class CatalogueSettler {
     try {
       await work();
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("a file could not be settled yet", { path: pending.path, error });
     }
     pending.busy = false;

@@ -15,7 +15,7 @@
  * and begins again if the sets differ (P30).
  */
 
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { followNeed } from "../../core/cluster/map/generation.ts";
@@ -175,7 +175,7 @@ class Round {
       const counts = !hasSeveral(this.#map) || (await this.#sharesSets(number));
       if (counts && sequence && this.#isOurs(number, sequence)) this.#marks.set(number, sequence);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug(`${nodeName(number)} did not report how far its change log reaches`, { error: messageOf(error) });
     }
     this.#open.delete(number);

@@ -6,7 +6,7 @@
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { Pauses } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
@@ -98,7 +98,7 @@ export class LogFollower {
         this.unreached = undefined;
         if (next === "later" || (next === "new" && !this.#hurried())) await this.#pause(FOLLOW_PAUSE_MS);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         this.#failed(error);
         await this.#pause(exponentialMs(RECONNECT_BASE_MS, this.#failures, RECONNECT_MAX_MS));
       }

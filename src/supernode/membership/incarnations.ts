@@ -19,7 +19,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { followNeed, renumberedIncarnation } from "../../core/cluster/map/generation.ts";
@@ -142,7 +142,7 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
       const other = status && (await Promise.race([connection.getMap(), late]));
       if (other?.map.clusterId === map.clusterId && other.map.generation >= map.generation) throw stillServed(map, at);
     } catch (error) {
-      if (codeOf(error) === undefined || codeOf(error) === "SUPERSEDED") throw error;
+      if (!isOperatingFailure(error) || codeOf(error) === "SUPERSEDED") throw error;
       runtime.log.debug(`no SuperNode serves at ${at} any more`, { error });
     } finally {
       connection.close();

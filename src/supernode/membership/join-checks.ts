@@ -4,7 +4,7 @@
  */
 import { isSigned } from "../../core/access/keys.ts";
 import { countIn } from "../../core/access/signed-count.ts";
-import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { accountsIn, isOpen } from "../../core/cluster/accounts.ts";
 import { formatDiskRefusal, heardOf, validateLineage } from "../../core/cluster/map/lineage.ts";
@@ -82,7 +82,7 @@ export class JoinChecks {
       const { sequence } = await this.#dialer.session(address).call(0, { sequence: { about } }, PROBE_MS);
       return sequence ?? undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return undefined;
     }
   }

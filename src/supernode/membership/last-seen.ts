@@ -1,6 +1,6 @@
 /** When accounts were last used, to about the nearest hour. This changes too often to be in the map. */
 import type { Gatekeeper } from "../../core/access/gatekeeper.ts";
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { LastSeenFile } from "../../core/supernode-ports.ts";
 import type { LastSeen } from "../../core/wire/messages.ts";
@@ -76,7 +76,7 @@ export class LastSeenAccounts {
     try {
       this.#file.write(seen);
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#savedRevision = undefined;
       this.#runtime.log.warn("could not store when tokens were last used", { why: messageOf(error) });
     }

@@ -11,7 +11,7 @@
  * The SuperNode of a secure cluster signs each map here, so that DataNodes can pass it on.
  */
 
-import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { withHolders } from "../../core/cluster/capacity/holders.ts";
 import { fitWeights } from "../../core/cluster/capacity/weights.ts";
 import { withLevel } from "../../core/cluster/levels/format-level.ts";
@@ -169,7 +169,7 @@ export async function storedOrLogged(log: Log, changed: Promise<unknown>, worker
   try {
     await changed;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     if (codeOf(error) === "SUPERSEDED") return; // this SuperNode leads no more, and the next leader decides anew
     worker?.recordFailure(messageOf(error));
     log.warn("a change of the map could not be stored, and will be tried again", { error: messageOf(error) });

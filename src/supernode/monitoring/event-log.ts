@@ -1,5 +1,5 @@
 /** Writes what happens to the cluster into the log of the process and into a table, which `qdfs events` shows. */
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { EVENT_KINDS, type EventKind } from "../../core/cluster/health/event.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -21,7 +21,7 @@ export class EventLog {
     if (severity === "note") log.info(words, fields);
     else log.warn(words, fields);
     this.#store.add({ atMs: clock.wallMs(), kind, node, words, severity }).catch((error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       log.warn("an event could not be stored", { kind, why: messageOf(error) });
     });
   }

@@ -10,7 +10,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { requireCodeFits } from "../../core/cluster/capacity/storage-plan.ts";
 import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/moves.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
@@ -76,7 +76,7 @@ export class LiveQuorum implements QuorumChanger {
     try {
       return await this.#carryOut(to);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return { kind: "failed", why: messageOf(error) };
     }
   }

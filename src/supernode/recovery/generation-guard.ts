@@ -18,7 +18,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { olderServerError, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
@@ -200,7 +200,7 @@ async function mapAt(runtime: Runtime, control: ControlDialer, address: string):
   try {
     return (await connection.getMap()).map;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     runtime.log.debug(`${address} did not report its map`, { error });
     return undefined;
   } finally {

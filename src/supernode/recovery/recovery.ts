@@ -14,7 +14,7 @@
  */
 
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { refuseOlderServer, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
@@ -210,7 +210,7 @@ class Recovery {
       await run(connection, address);
       this.#causes.delete(address);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#causes.set(address, messageOf(error));
     } finally {
       this.#asking.delete(address);

@@ -8,7 +8,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { isMajority, isVoter, withLeader } from "../../core/cluster/map/supernodes.ts";
 import { baseOf, compareTerms, termOf } from "../../core/cluster/map/votes.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
@@ -70,7 +70,7 @@ export class Election {
     try {
       first = isWanted() ? await this.#try(isWanted) : undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       runtime.log.warn("this SuperNode cannot take over", { error: messageOf(error) });
     }
     if (!isWanted()) return;

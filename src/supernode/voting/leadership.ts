@@ -6,7 +6,7 @@
  */
 
 import { nextRunMs, Pauses, sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { compareTerms } from "../../core/cluster/map/votes.ts";
 import { PROBE_MS } from "../../core/limits.ts";
@@ -93,7 +93,7 @@ export class Leadership implements Majority {
       isAccepted = await voter.accept(proposed);
     } catch (error) {
       // No other member has seen the proposal. Step down, because another voter may have disk space for the next map.
-      throw codeOf(error) === undefined || isSoleVoter(map, peers.diskId) ? error : this.end(messageOf(error));
+      throw !isOperatingFailure(error) || isSoleVoter(map, peers.diskId) ? error : this.end(messageOf(error));
     }
     if (!isAccepted) throw this.end("it has promised a later term");
     this.#proposed = proposed;

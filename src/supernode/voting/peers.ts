@@ -1,5 +1,5 @@
 /** This SuperNode's view of the other SuperNodes: a connection to each, and the last reply from each. */
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { FIRST_SUPERNODE, memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
@@ -89,7 +89,7 @@ export class Peers {
       this.learn(reply.inForce);
       return reply;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       runtime.log.debug(`${superNodeName(number)} did not answer`, { error: messageOf(error) });
       return undefined;
     }

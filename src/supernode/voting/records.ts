@@ -4,7 +4,7 @@
  * failover can lose the last half second of them.
  */
 import type { AuditLog } from "../../core/access/audit-log.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Log } from "../../core/ports.ts";
 import type { BackupSource, EventStore } from "../../core/supernode-ports.ts";
 import type { LeadRequest, VoteReply } from "../../core/wire/messages.ts";
@@ -71,7 +71,7 @@ export class SharedRecords {
       store.replace(events);
       if (backups !== undefined && backedUpAtMs > backups.backedUpAtMs) backups.noteBackup(backedUpAtMs);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#log.debug("the records of the leader could not be stored", { error: messageOf(error) });
     }
     const revision = lastSeen?.revision;

@@ -4,7 +4,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -37,7 +37,7 @@ async function whatIsWrong(client: ChaosClient): Promise<string | undefined> {
     if (state === "ok" && away === 0 && nodes.every(({ catchingUp }) => catchingUp === 0)) return undefined;
     return `the cluster is ${state}: ${alarms.join("; ")}`;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return messageOf(error);
   }
 }
@@ -96,7 +96,7 @@ async function readNow(client: ChaosClient, path: Path): Promise<Now | string> {
     return { version: version.version, valueId: valueIdOf(bytes) };
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") return null;
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return `${path} cannot be read although all faults are over: ${messageOf(error)}`;
   }
 }
@@ -131,7 +131,7 @@ async function compareListing(
       for await (const { path, version, directory: isDirectory } of listing) if (!isDirectory) listed.set(path, version);
       ({ incomplete } = listing);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       incomplete = messageOf(error);
     }
     if (incomplete === "") return differences(listed, live);

@@ -5,7 +5,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Version } from "../../core/wire/messages.ts";
@@ -120,7 +120,7 @@ export class Judge {
         this.#fates.set(path, { version, valueId, open: openChanges(round.recorded, path) });
         return;
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         if (givenUp()) {
           this.blame(`${path} cannot be read although all faults are over: ${error instanceof Error ? error.message : error}`);
           return;

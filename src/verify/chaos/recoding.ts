@@ -2,7 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
 import type { Runtime } from "../../core/ports.ts";
 
@@ -64,7 +64,7 @@ export class Recoding {
       await this.#set(code);
       this.#changes += 1;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#ports.say(`${formatCode(code.k === 0 ? undefined : code)} is perhaps not set: ${messageOf(error)}`);
     }
   }

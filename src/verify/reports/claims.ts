@@ -1,5 +1,5 @@
 /** Asks every kind of report about the cluster, and reads its answer as a script or an operator would. */
-import { codeOf } from "../../core/base/errors.ts";
+import { isOperatingFailure } from "../../core/base/errors.ts";
 import { diagnose, isHealthy } from "../../core/doctor/diagnose.ts";
 import { headline, statusHeadline } from "../../core/doctor/headline.ts";
 import { answering } from "../../core/doctor/observations.ts";
@@ -20,7 +20,7 @@ export interface ReportedLevel {
 export async function claimsOf(ports: ReportPorts): Promise<readonly ReportedLevel[]> {
   const unlessFailing = (claims: Promise<readonly ReportedLevel[]>): Promise<readonly ReportedLevel[]> =>
     claims.catch((error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return [];
     });
   return (await Promise.all([ofStatus, ofDoctor, ofHealthChecks, ofMetrics].map((ask) => unlessFailing(ask(ports))))).flat();

@@ -5,7 +5,7 @@
 
 import { drained, type Goal, isSettled, quorumInForce, replaced, stored, untilReached } from "../../client/admin/goals.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, nodeNamed } from "../../core/base/ids.ts";
 import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
 import { isReplica } from "../../core/cluster/map/map.ts";
@@ -48,7 +48,7 @@ export class Commands {
     try {
       await run[command]();
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#ports.blame(`${command} has failed on a cluster without faults: ${messageOf(error)}`);
     }
     return true;

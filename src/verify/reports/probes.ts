@@ -1,7 +1,7 @@
 /** Files that show what really works: a small one for each set of replicas, and two that are stored in chunks. */
 
 import type { Client } from "../../client/client.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { MIB } from "../../core/limits.ts";
@@ -46,7 +46,7 @@ export class Probes {
         await operation(path, sizeBytes);
         return undefined;
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         return `${path}: ${messageOf(error)}`;
       }
     };

@@ -2,7 +2,7 @@
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../frontends/s3/import/connection.ts";
@@ -114,7 +114,7 @@ export class RemoteService implements S3Service {
         responds = true;
         await this.#cleanupAt(index, new RemoteBucket({ ...this.#options, endpoint }), isOwn);
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         (responds ? failures : silent).push(error);
       }
     }
@@ -143,7 +143,7 @@ export class RemoteService implements S3Service {
       };
       // The objects are deleted even if the uploads cannot be listed, which takes a permission of its own.
       const aborts = await this.#aborts(endpoint).catch((error: unknown) => {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         failure = error;
       });
       for (const abort of aborts ?? []) await remove(abort);

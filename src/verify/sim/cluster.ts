@@ -14,7 +14,7 @@ import { assemble } from "../../client/assemble.ts";
 import type { Client } from "../../client/client.ts";
 import type { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { noMapCache } from "../../client/cluster/map-cache.ts";
-import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
@@ -426,7 +426,7 @@ export class SimCluster {
 
   #superNodeEnds(host: SuperHost, error: unknown): void {
     this.#trace.event(`${host.name} ends: ${messageOf(error)}`);
-    if (codeOf(error) === undefined) this.#observer.fatal(host.name, error);
+    if (!isOperatingFailure(error)) this.#observer.fatal(host.name, error);
     this.kill(host, "kill");
     const other = this.superHosts.find(({ proc, superNode }) => proc !== undefined && superNode !== undefined);
     const hasRecovered = host.maps.map !== undefined && !host.maps.isBackup;
@@ -477,7 +477,7 @@ export class SimCluster {
       },
       (error) => {
         if (proc.over) return;
-        if (codeOf(error) === undefined) this.#observer.fatal(name, error);
+        if (!isOperatingFailure(error)) this.#observer.fatal(name, error);
         ready(undefined);
       },
     );

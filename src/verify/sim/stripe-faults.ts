@@ -1,5 +1,5 @@
 /** Faults of erasure coding: operators who change the code, damaged shards, and failures in the middle of a step. */
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { chunkOfShard } from "../../core/wire/stripe.ts";
@@ -90,7 +90,7 @@ export class StripeFaults {
     cluster.superHost.superNode?.setStorage({ k, m, ...time, ...direct, acceptRisk: true }).then(
       () => trace.event(`chunks are to be stored as ${name}`),
       (error) => {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         trace.event(`${name} is refused: ${codeOf(error)}`);
       },
     );

@@ -2,7 +2,7 @@
  * The tables of node.db for erasure coding. They are not among the migrations: while they are empty, an older program can use the
  * database, and before they are filled, the store level bars it (P45).
  */
-import { codeOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import type { ShardRow, StripeRow } from "../../../core/datanode-ports.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
@@ -99,7 +99,7 @@ function decoded([chunk, copy, recordedAtMs, bytes]: Stored): StripeRow | undefi
     const stripe = stripeCodec.decode(bytes);
     return isValidStripe(stripe) ? { chunk, stripe, hasCopy: copy !== 0, recordedAtMs } : undefined;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 /** Translates failed file system calls in a data directory into QdfsErrors. */
-import { type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 
 /** The system's code of a failure (ENOENT …). Empty for any other error. */
 export function systemCode(error: unknown): string {
@@ -23,7 +23,7 @@ export function isOutOfSpace(error: unknown): boolean {
 /** Only failures of system calls become QdfsErrors. Other errors are returned unchanged. */
 export function fileFailure(error: unknown, path: string): unknown {
   const code = systemCode(error);
-  if (error instanceof QdfsError || code === "") return error;
+  if (isOperatingFailure(error) || code === "") return error;
   const where = code === "EIO" ? `disk error at ${path}` : path;
   return new QdfsError(OURS[code] ?? "DATA_DIR_UNUSABLE", `${where}: ${messageOf(error)}`, { path, system: code });
 }

@@ -9,7 +9,7 @@
 import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
-import { assert, codeOf, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { budgeted } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
@@ -517,7 +517,7 @@ export class Database {
     try {
       if (this.#driver.open) this.#stampEnd();
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // a database on a failing disk must be closed, too
+      if (!isOperatingFailure(error)) throw error; // a database on a failing disk must be closed, too
     }
     this.copyGuard.close();
     if (this.#driver.open) closeDriver(this.#driver, this.path);

@@ -2,7 +2,7 @@
  * Converts between QdfsErrors and gRPC statuses. The complete error travels in the trailing metadata, so that nothing is lost.
  */
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { codeOf, ERRORS, type QdfsError } from "../../../core/base/errors.ts";
+import { ERRORS, isOperatingFailure, type QdfsError } from "../../../core/base/errors.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
 import { errorOf, failureOf } from "../../../core/wire/failure.ts";
 
@@ -29,7 +29,7 @@ export function errorFromStatus(error: ServiceError): QdfsError | undefined {
   try {
     return errorOf(failureCodec.decode(packed));
   } catch (unreadable) {
-    if (codeOf(unreadable) === undefined) throw unreadable;
+    if (!isOperatingFailure(unreadable)) throw unreadable;
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 /** The client side of chunk transfers over HTTP. Connections are kept and shared: see connections.ts. */
-import { QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import {
@@ -139,7 +139,7 @@ export class HttpBulkClient implements BulkClient {
     try {
       await this.#exchange(http, `${chunkTarget(chunk)}/report`, { method: "POST" }, { sentBytes: 0 }, async () => {});
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("a bad copy could not be reported", { http, chunk, error });
     }
   }
@@ -195,7 +195,7 @@ export class HttpBulkClient implements BulkClient {
         signal,
       );
     } catch (error) {
-      if (error instanceof QdfsError) throw error;
+      if (isOperatingFailure(error)) throw error;
       if (signal?.aborted) throw new QdfsError("NODE_SILENT", "cancelled", { http });
       this.#links.delete(http);
       throw this.#failure(http, error, clock.monotonicMs() - beganMs);

@@ -5,7 +5,7 @@
 
 import { isSuperNode } from "../../../core/access/server-names.ts";
 import type { DetailsOf } from "../../../core/base/error-details.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX, MIB } from "../../../core/limits.ts";
 import type { Caller, ControlConnection, ControlDialer, Credentials, Gate, Runtime } from "../../../core/ports.ts";
@@ -122,7 +122,7 @@ class Connection {
       // Detect the transport again after a failure or denial: the server may have switched to TLS while the cluster was secured.
       const isAnswer = exchange !== undefined && error instanceof QdfsError && error.code !== "ACCESS_DENIED";
       if (!isAnswer && this.#exchange === found) this.#exchange = undefined;
-      if (error instanceof QdfsError) throw error;
+      if (isOperatingFailure(error)) throw error;
       const { reason, isUntrusted } = httpFailure(error);
       const why = error instanceof HttpTimeout ? `timed out after ${formatDuration(error.afterMs)}` : reason;
       const address = this.#address;

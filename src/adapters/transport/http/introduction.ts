@@ -4,7 +4,7 @@
  */
 
 import { certificateIn, otherCluster, type Token } from "../../../core/access/token.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { HedgedRequest, SUPERNODE_HEDGE_MS } from "../../../core/routing/hedged-request.ts";
@@ -31,7 +31,7 @@ export async function askIntroduction(
   const introduction = await requests
     .run(CONNECT_MS, (signal) => introductionAt(address, signal))
     .catch((error) => {
-      if (error instanceof QdfsError) throw error;
+      if (isOperatingFailure(error)) throw error;
       throw new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${httpFailure(error).reason}`, { address });
     });
   const { ca: newest, former, ...more } = introduction;

@@ -2,7 +2,7 @@
  * Sessions over WebSocket, between our own processes. A batch is one binary message. If the server refuses the session, it
  * says why in a text message. Other programs and older servers use gRPC (grpc/session.ts).
  */
-import { QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Cancel, Credentials, DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
 import type { Hello } from "../../../core/wire/messages.ts";
@@ -82,7 +82,7 @@ async function connect(address: string, events: WireEvents, signal: AbortSignal,
     const hasWebSocket = typeof WebSocket !== "undefined" && (typeof Bun !== "undefined" || link?.tls === undefined);
     if (link !== undefined && hasWebSocket) return await open(link, events, options.runtime, signal);
   } catch (error) {
-    throw error instanceof QdfsError ? error : new QdfsError("NODE_UNREACHABLE", httpFailure(error).reason, { address });
+    throw isOperatingFailure(error) ? error : new QdfsError("NODE_UNREACHABLE", httpFailure(error).reason, { address });
   }
   const { dialGrpc } = await import("../grpc/session.ts");
   return dialGrpc(address, events, link);

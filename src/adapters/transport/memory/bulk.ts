@@ -3,7 +3,7 @@
 import { checkChunk, checkShard, checkStore } from "../../../core/access/table.ts";
 import { once } from "../../../core/base/bytes.ts";
 import { sha256 } from "../../../core/base/checksum.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { CHUNK_STALL_MS } from "../../../core/limits.ts";
 import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../../core/ports.ts";
@@ -63,7 +63,7 @@ export class MemoryBulkClient implements BulkClient {
     try {
       await this.#ask(http, (handler) => handler.reportChunk(chunk));
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("a bad copy could not be reported", { http, chunk, error });
     }
   }

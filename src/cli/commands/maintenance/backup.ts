@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
+import { Exit, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatMany, formatSize, parseDuration } from "../../../core/base/units.ts";
@@ -208,7 +208,7 @@ async function refuseClusterDirectory(client: Client, typed: string): Promise<vo
   try {
     if (!(await isDirectory(client, parseDirectoryPath(typed)))) return;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return; // neither an invalid cluster path nor a failed listing may prevent a backup
   }
   throw new QdfsError(

@@ -1,6 +1,6 @@
 import { Command, Option } from "clipanion";
 import { again, deadline, retry } from "../../../core/base/concurrency/retry.ts";
-import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { Exit, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../../core/cluster/membership/machines.ts";
@@ -71,7 +71,7 @@ async function untilMoved(renames: Readonly<Record<string, string>>): Promise<vo
     import("../../../adapters/runtime/runtime.ts"),
   ]);
   const runtime = realRuntime("quiet");
-  const on = (error: unknown): boolean => error instanceof QdfsError;
+  const on = (error: unknown): boolean => isOperatingFailure(error);
   await retry<void>({ limit: deadline(runtime.clock, MOVE_MS), on, between: () => Bun.sleep(POLL_MS) }, async () => {
     const token = await findLocalToken();
     if (token === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` has stopped on this machine");

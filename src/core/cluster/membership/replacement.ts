@@ -9,7 +9,7 @@
  * it if no new DataNode starts within a minute.
  */
 
-import { QdfsError } from "../../base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
@@ -84,7 +84,7 @@ export function canDrain(map: ClusterMap, number: NodeNumber): boolean {
     leavePlan(map, number, LeaveStep.DRAIN);
     return true;
   } catch (error) {
-    if (error instanceof QdfsError) return false;
+    if (isOperatingFailure(error)) return false;
     throw error;
   }
 }

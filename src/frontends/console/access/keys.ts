@@ -2,7 +2,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
-import { codeOf, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDuration } from "../../../core/base/units.ts";
 import { isOpen, isUsersAccount } from "../../../core/cluster/accounts.ts";
 import type { Runtime } from "../../../core/ports.ts";
@@ -99,7 +99,7 @@ export class OwnKeyWatch {
     try {
       this.#isRevoked = !(await client.accounts()).some(({ s3 }) => s3?.accessKey === this.#accessKey);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
   }
 }

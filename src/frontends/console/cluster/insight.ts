@@ -1,7 +1,7 @@
 /** The web console's API calls for diagnostics: events, explained reads, scrubs and latencies. */
 
 import type { Client } from "../../../client/client.ts";
-import { codeOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { nodeNamed } from "../../../core/base/ids.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../core/views/response-times.ts";
 import type { ClusterEvent } from "../../../core/wire/messages.ts";
@@ -41,7 +41,7 @@ export async function scrubs(client: Client): Promise<readonly Scrub[]> {
         const { node, running, bytes, bytesTotal, finishedAtMs, found, repaired } = await client.scrub(number);
         return [{ node, isRunning: running, sizeBytes: bytes, sizeBytesTotal: bytesTotal, finishedAtMs, found, repaired }];
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         return [];
       }
     }),

@@ -2,7 +2,7 @@
 
 import type { VersionId } from "../../../client/objects.ts";
 import type { ChangeResult, FileVersion, RestoreResult } from "../../../client/types.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { baseName } from "../../../core/base/path.ts";
 import { checkedName, isMarker, markerOf, unmarked } from "../../../core/base/register-name.ts";
@@ -61,7 +61,7 @@ export async function remove(
     const left = (await ifFound(client.versions(path, { limit: 2 }))) ?? [];
     return { ...removed, isInTrash: left.some(({ tombstone }) => !tombstone) };
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return { ...removed, isInTrash: null };
   }
 }
@@ -140,7 +140,7 @@ export async function applyDefaultLock(
     const lock = await write.retentionHeaders();
     if (Object.keys(lock).length > 0) await request.client.amend(path, { version, random }, lock);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     throw new QdfsError(
       "WRONG_STATE",
       `${path} was written, but may lack the default retention of its bucket: ${messageOf(error)}`,

@@ -2,7 +2,7 @@
 
 import * as v from "valibot";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { outcomeOf, recordObject } from "../../s3/log/request-record.ts";
 import { BATCH_MAX, type BatchItem, type Outcome } from "../models/file-model.ts";
@@ -57,7 +57,7 @@ export async function eachItem(
     } catch (thrown) {
       const error = asConsoleError(thrown);
       recordObject(request.record, { ...subject, ...outcomeOf(error, "console") });
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) === "ACCESS_DENIED") refusals.push(error);
       outcomes[index] = { path: item.path, failure: messageOf(error), isUnknown: codeOf(error) === "OUTCOME_UNKNOWN" };
     }

@@ -1,5 +1,5 @@
 /** Turns what a call of the web console throws into the error that the browser gets. */
-import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
 import type { Runtime } from "../../../core/ports.ts";
@@ -36,7 +36,7 @@ export function rethrow(thrown: unknown, log: Runtime["log"], map: ClusterMap | 
     const message = withSalvageAdvice(error.message, map);
     if (message !== error.message) throw new QdfsError(error.code, message, error.details);
   }
-  if (codeOf(error) !== undefined) throw error;
+  if (isOperatingFailure(error)) throw error;
   log.warn("a request of the page failed because of a bug in qdfs", { why: messageOf(error) });
   throw new QdfsError("BUG", messageOf(error));
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Client } from "../../../client/client.ts";
-import { codeOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { isOpen, isUsersAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
@@ -64,7 +64,7 @@ export async function usersProblem(client: Client, runtime: UsersRuntime): Promi
   try {
     return (await readSnapshot(client, runtime)).unadopted && "unadopted";
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return codeOf(error) === "CORRUPT" ? "corrupt" : undefined;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import type * as Api from "../../../client/user-types.ts";
-import { codeOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { USERS } from "../../../core/base/register-name.ts";
 import { isZip } from "../../../core/base/zip/zip.ts";
 import { isOpen, USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
@@ -195,7 +195,7 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     const before = await readSnapshot(this.#client, this.#runtime).catch((error: unknown): UsersSnapshot => {
       // Whoever stole the old keys must not be able to prevent their revocation by damaging the register.
       if (codeOf(error) !== "CORRUPT" && keepSecrets) throw error;
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return { users: NO_USERS };
     });
     const hadAccount = (await usersAccountKey(this.#client)) !== undefined;

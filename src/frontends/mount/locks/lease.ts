@@ -3,7 +3,7 @@
 import type { Leases } from "../../../client/files/leases.ts";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { detailsOf, leaseRefusalOf } from "../../../core/base/error-details.ts";
-import { codeOf, isDefinite, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isDefinite, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { RACE_ATTEMPTS_MAX } from "../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
@@ -190,7 +190,7 @@ export class OwnLease {
       // A renewal is blocked only if a move has copied older terms, and somebody has locked the difference since.
       if (this.id !== undefined && (await this.#change(this.terms, [])) === "blocked") this.#lose();
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
     }
     if (this.id !== undefined) this.#scheduleRenewal();
   }

@@ -13,7 +13,7 @@ import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { type RetryPolicy, retry } from "../../../core/base/concurrency/retry.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
-import { assert, type Details, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { assert, type Details, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { ORIGINS } from "../../s3-protocol/attributes.ts";
@@ -227,7 +227,7 @@ export class Connection {
         cancel = this.#endIfSilent(answer);
       }
     } catch (error) {
-      throw error instanceof QdfsError ? error : cutOff();
+      throw isOperatingFailure(error) ? error : cutOff();
     } finally {
       cancel();
     }
@@ -283,7 +283,7 @@ export class Connection {
         request.end();
       });
     } catch (error) {
-      if (error instanceof QdfsError) throw error;
+      if (isOperatingFailure(error)) throw error;
       const message = `${endpoint.origin} cannot be reached: ${messageOf(error)}`;
       if (/WRONG_VERSION_NUMBER/.test(message))
         throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} does not speak TLS`, { hint: `try http://${endpoint.host}` });

@@ -1,6 +1,6 @@
 /** What a mirror reads from its source, besides what an import reads. */
 import * as v from "valibot";
-import { codeOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import type { Ancestor, Withheld } from "../../buckets/mirrors.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -89,7 +89,7 @@ export class RemoteSource extends RemoteBucket implements MirrorSource {
         await this.tags(object);
         return false;
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         // Any other refusal means that the object is gone, or that the service has no tags.
         return (refusalIn(error).status ?? 403) === 403;
       }

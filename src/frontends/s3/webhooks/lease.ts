@@ -5,7 +5,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { webhookName } from "../../../core/base/register-name.ts";
 import { type Progress, type ProgressByBucket, StoredLease } from "../../../core/bucket-settings/webhook-progress.ts";
 import { withoutBookmarks } from "../../../core/cluster/map/position.ts";
@@ -50,7 +50,7 @@ export class WebhookLease {
         const stored = await this.#lease.tryAcquire(found, found?.value ?? { gateway: "", places: {} });
         if (stored !== undefined) return stored.places;
       } catch (error) {
-        if (codeOf(error) === undefined) throw error;
+        if (!isOperatingFailure(error)) throw error;
         if (!hasFailed) log.warn("a webhook cannot be notified now", { register: this.#register, error });
         hasFailed = true;
       }
@@ -63,7 +63,7 @@ export class WebhookLease {
     try {
       return (await this.#lease.renew({ places })) !== undefined;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return true;
     }
   }

@@ -2,7 +2,7 @@
 
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { LineLimit } from "../../../core/base/line-limit.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
@@ -147,7 +147,7 @@ class BucketNotifiers {
       const all = this.#parts.client.list(ROOT, { eventual: true });
       for await (const { path, directory } of all) if (directory && !path.includes("/", 1)) names.add(path.slice(1));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // while no SuperNode runs, new buckets wait
+      if (!isOperatingFailure(error)) throw error; // while no SuperNode runs, new buckets wait
     }
     return names;
   }
@@ -155,7 +155,7 @@ class BucketNotifiers {
   async #readRulesOf(bucket: string): Promise<void> {
     const { buckets, webhook, runtime } = this.#parts;
     const settings = await buckets.settings(bucket).catch((error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       return "unknown" as const;
     });
     if (settings === "unknown" || this.#isEnded) return;

@@ -1,7 +1,7 @@
 /** An HTTP endpoint that receives event notifications. The gateway's operator configures its URL. */
 
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import type { Runtime } from "../../../core/ports.ts";
 
@@ -79,7 +79,7 @@ export class Webhook {
         throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
       return answer.ok ? undefined : answer.status;
     } catch (error) {
-      if (error instanceof QdfsError) throw error;
+      if (isOperatingFailure(error)) throw error;
       const why = late.signal.aborted ? `there was no answer within ${ANSWER_MS / 1_000} s` : messageOf(error);
       throw new QdfsError("NODE_UNREACHABLE", `the webhook cannot be reached: ${why}`);
     } finally {

@@ -2,7 +2,7 @@
  * Renews the header, its spare copy and the script. All generations need the header's key, so it must never be among the oldest
  * files, which a lifecycle rule or a cleanup job deletes first.
  */
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Backup } from "../format/backup.ts";
 import SCRIPT from "../format/read.py" with { type: "text" };
 import { HEADER_COPY_FILE, HEADER_FILE, SCRIPT_FILE } from "../format/records.ts";
@@ -15,7 +15,7 @@ export async function writeRescueFiles({ target, header }: Backup, warn: (text: 
     const isStored = async (): Promise<boolean> => (await target.get(name))?.equals(bytes) === true;
     await target.put(name, bytes).catch(async (error: unknown) => {
       // The owner may have protected the file against changes.
-      if (codeOf(error) === undefined || !(await isStored())) throw error;
+      if (!isOperatingFailure(error) || !(await isStored())) throw error;
       warn(`${name} is intact, but could not be renewed: ${messageOf(error)}`);
     });
     if (!(await isStored())) throw new QdfsError("CORRUPT", `${target.address}/${name} differs from what was just written`);

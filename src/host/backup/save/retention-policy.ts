@@ -1,6 +1,6 @@
 /** Decides what one run must keep: the period and the pins. It also updates what the backup remembers for the next run. */
 import type { Client } from "../../../client/client.ts";
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { nameOfRun, readTargets } from "../../../frontends/buckets/backup-runs.ts";
@@ -121,7 +121,7 @@ export class RetentionPolicy {
   async finish(): Promise<void> {
     const { backup, lock, warn } = this.#options;
     const onFailure = (error: unknown): undefined => {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       warn(`the next run may not notice if the store goes back to a state before this one: ${messageOf(error)}`);
     };
     const counter = (await this.#counter.raise().catch(onFailure)) ?? this.retention.counter;

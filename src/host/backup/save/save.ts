@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
@@ -88,7 +88,7 @@ export async function saveStore(options: SaveOptions): Promise<Saved> {
       if (written.generation.problemCount === 0)
         expired = await expire(backup, lock, written.generation, { keepMs: policy.retention.keepMs });
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
       findings.push({ kind: "backup-expiry-failed", what: `old generations could not be deleted: ${messageOf(error)}${advice}` });
     }
@@ -227,7 +227,7 @@ async function reportLeftOut({ client, runtime, onProblem }: SaveOptions, bucket
   try {
     await inParallel(new LeftOutRecord(client, bucket).paths(), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, check);
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     onProblem({ path: `/${bucket}/`, why: `the move from MinIO may have left objects out: ${messageOf(error)}` });
   }
 }

@@ -2,7 +2,7 @@
  * Checks the target after each run, for `doctor`: whether all generations still have their files, and what the service does with
  * them. It reads no content. Every run looks afresh, so a finding lasts exactly as long as its cause.
  */
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import type { Backup } from "../format/backup.ts";
@@ -35,7 +35,7 @@ export async function surveyTarget(backup: Backup): Promise<readonly BackupFindi
     const refusal = await probeArchive(target, files.values());
     if (refusal !== undefined) findings.push(refusalFinding(refusal));
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     findings.push(refusalFinding(error));
   }
   return findings;

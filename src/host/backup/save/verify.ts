@@ -3,7 +3,7 @@
  * packs are marked, so that the next run saves their content again.
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
@@ -115,7 +115,7 @@ class PieceChecker {
       for (const id of this.#damaged.keys()) await this.#backup.target.put(DAMAGED + id, new Uint8Array());
       return true;
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
+      if (!isOperatingFailure(error)) throw error;
       this.#options.warn(`the damage could not be recorded, so the next backup will not repair it: ${messageOf(error)}`);
       return false;
     }

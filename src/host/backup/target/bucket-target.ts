@@ -1,6 +1,6 @@
 /** A backup below a prefix in a bucket of any S3 service. */
 import { createHash } from "node:crypto";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import type { BucketUrl } from "../../../frontends/s3/import/bucket-url.ts";
 import {
@@ -137,7 +137,7 @@ export class BucketTarget implements Target {
     const request = { method, path, headers, body, responseBytesMax: RESPONSE_BYTES_MAX };
     await this.#retrying(what, async () => {
       const answer = await this.#connection.exchange(request, timeoutMs).catch((error: unknown) => {
-        throw codeOf(error) === undefined ? error : new TransientError("NODE_UNREACHABLE", messageOf(error));
+        throw !isOperatingFailure(error) ? error : new TransientError("NODE_UNREACHABLE", messageOf(error));
       });
       const document = documentIn(answer.body);
       if (answer.status >= 300 || document?.name === "Error") throw refusalOf(answer.status, answer.headers, document, what);

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../../client/connect.ts";
 import type { PutOptions } from "../../../client/types.ts";
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { nodeName, type Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
@@ -44,7 +44,7 @@ async function countHeld(client: Client, node: string, stopped: () => boolean): 
     for await (const { copy } of copies) if (copy === "unknown" || stopped()) return null;
     return copies.counts.current;
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return null;
   }
 }
@@ -61,7 +61,7 @@ async function emptyTrash(client: Client, directory: Path): Promise<string> {
     if (movingPartitions > 0) return "partitions are moving between DataNodes";
     return failures > 0 ? causes.join("; ") : "";
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
+    if (!isOperatingFailure(error)) throw error;
     return codeOf(error) === "ACCESS_DENIED" ? "only an administrator may empty it" : messageOf(error);
   }
 }

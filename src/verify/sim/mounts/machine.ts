@@ -5,7 +5,7 @@ import { MemorySpool } from "../../../adapters/storage/memory/memory-spool.ts";
 import type { Client } from "../../../client/client.ts";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { MountError } from "../../../frontends/mount/errors.ts";
 import { mount } from "../../../frontends/mount/mount.ts";
 import { type Kernel, ROOT_NODE } from "../../../frontends/mount/types.ts";
@@ -55,7 +55,7 @@ export class Machine {
     this.#shape = shape;
     this.#spool = new MemorySpool(shape.spoolBytes);
     const failed = (error: unknown): void => {
-      if (!(error instanceof MountError) && codeOf(error) === undefined) violations.found("bug", `${name}: ${messageOf(error)}`);
+      if (!(error instanceof MountError) && !isOperatingFailure(error)) violations.found("bug", `${name}: ${messageOf(error)}`);
       this.kill();
     };
     const found = (client: Client | undefined): void => {

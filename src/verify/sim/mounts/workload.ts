@@ -5,7 +5,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { MountError } from "../../../frontends/mount/errors.ts";
 import type { MountShape } from "../first-map.ts";
 import { DIRECTORY, listAll } from "../operations.ts";
@@ -133,7 +133,7 @@ export class MountWorkload {
       trace.event(`${host.name} ended ${step.index}: ${words}`);
       if (error instanceof MountError)
         violations.check(error.errno === "EIO" && this.#shape.mayFail, "failure", () => `${describe(step)} got ${words}`);
-      else if (kernel !== undefined || codeOf(error) === undefined)
+      else if (kernel !== undefined || !isOperatingFailure(error))
         violations.found("bug", `${describe(step)} threw ${error instanceof Error ? error.stack : words}`);
       // A close would commit a partly written file, for which there is no guarantee.
       if (thrown instanceof BrokenOff) machine.kill();

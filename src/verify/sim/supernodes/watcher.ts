@@ -5,7 +5,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import type { WatchEvent } from "../../../client/types.ts";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { lastNumber } from "../../../core/register/archived.ts";
 import type { ClientHost, SimCluster } from "../cluster.ts";
@@ -34,7 +34,7 @@ export class Watcher {
     this.host = cluster.startClient("watcher", (client) => {
       if (client === undefined) return;
       this.#watch(client).catch((error: unknown) => {
-        violations.found(error instanceof QdfsError ? "watch" : "bug", `a watch ended with ${messageOf(error)}`);
+        violations.found(isOperatingFailure(error) ? "watch" : "bug", `a watch ended with ${messageOf(error)}`);
       });
     });
   }
