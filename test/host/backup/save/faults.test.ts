@@ -8,7 +8,6 @@ import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
 import { expireOnly } from "../../../../src/host/backup/save/expire.ts";
 import { BackupLock, LAPSE_MS } from "../../../../src/host/backup/save/lock.ts";
-import { LONG } from "../../../support/long.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { MemoryTarget, openSite } from "./site.ts";
@@ -47,7 +46,7 @@ async function forEachOperation(disturb) {
   }
 }
 
-test.if(LONG).each(["fails", "takes effect but fails", "fails with all later ones"])("each operation in turn %s", async (how) => {
+test.each(["fails", "takes effect but fails", "fails with all later ones"])("each operation in turn %s", async (how) => {
   await forEachOperation(async (site, failing) => {
     let count = 0;
     const around = async (_, operation) => {
@@ -62,29 +61,26 @@ test.if(LONG).each(["fails", "takes effect but fails", "fails with all later one
   });
 });
 
-test.if(LONG)(
-  "a run that freezes before any operation, while another takes its lock, spoils nothing when it continues",
-  async () => {
-    await forEachOperation(async (site, freezing) => {
-      const [frozen, thawed] = [Promise.withResolvers(), Promise.withResolvers()];
-      let count = 0;
-      const around = async (_, operation) => {
-        if (count++ < freezing) return operation();
-        frozen.resolve();
-        return await thawed.promise.then(operation);
-      };
-      const first = codeFrom(site.start({ around }));
-      await site.until(frozen.promise);
-      site.target.nowMs += 2 * LAPSE_MS;
-      await site.put("/changed", "other"); // so that the second run deletes the pack of the first
-      await site.save();
-      await site.put("/changed", "last");
-      await site.save();
-      thawed.resolve();
-      expect([undefined, "CONFLICT", "WRONG_STATE"]).toContain(await site.until(first));
-    });
-  },
-);
+test("a run that freezes before any operation, while another takes its lock, spoils nothing when it continues", async () => {
+  await forEachOperation(async (site, freezing) => {
+    const [frozen, thawed] = [Promise.withResolvers(), Promise.withResolvers()];
+    let count = 0;
+    const around = async (_, operation) => {
+      if (count++ < freezing) return operation();
+      frozen.resolve();
+      return await thawed.promise.then(operation);
+    };
+    const first = codeFrom(site.start({ around }));
+    await site.until(frozen.promise);
+    site.target.nowMs += 2 * LAPSE_MS;
+    await site.put("/changed", "other"); // so that the second run deletes the pack of the first
+    await site.save();
+    await site.put("/changed", "last");
+    await site.save();
+    thawed.resolve();
+    expect([undefined, "CONFLICT", "WRONG_STATE"]).toContain(await site.until(first));
+  });
+});
 
 test("a file is read again if the store has stalled in the middle of it", async () => {
   const site = await openSite();
@@ -130,7 +126,7 @@ const DAMAGES = {
   missing: () => undefined,
 };
 
-test.each(LONG ? [true, false] : [true])("damage is found, and the next run is intact (encrypted: %p)", async (isEncrypted) => {
+test.each([true, false])("damage is found, and the next run is intact (encrypted: %p)", async (isEncrypted) => {
   const { target, ...site } = await openSite({ keyFile: isEncrypted ? newKey() : undefined });
   await site.put("/a", "confidential");
   const { name } = (await site.save()).generation;
@@ -151,7 +147,7 @@ test.each(LONG ? [true, false] : [true])("damage is found, and the next run is i
   }
 });
 
-test.if(LONG)("an expiry without a backup makes room on a full target", async () => {
+test("an expiry without a backup makes room on a full target", async () => {
   const { target, ...site } = await openSite();
   for (let run = 0; run < 9; run++) {
     await site.save({ keepMs: 3_600_000, exempts: ["/"] });
