@@ -27,6 +27,14 @@ export interface PartBug extends Mistake {
   readonly test: string;
 }
 
+/** The code that deletes or overwrites data on a user's behalf: backups, sync, the move from MinIO, and the mirror. */
+const DELETING_CODE = /^src\/(host|frontends\/s3\/mirror)\//;
+
+/** Whether a test of `npm test` must find the mistake. A long test is not enough there, because it gates no release. */
+export function needsUsualTest({ edits }: Mistake): boolean {
+  return edits.some(({ file }) => DELETING_CODE.test(file));
+}
+
 /** Almost no room for promises, so they are evicted all the time. This is harmless, not a bug by itself. */
 export const FEW_PROMISES: Edit = {
   file: "src/core/register/promises.ts",

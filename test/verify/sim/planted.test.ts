@@ -4,7 +4,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
 import { edited } from "./edited.ts";
-import type { Mistake, PartBug } from "./planted-bug.ts";
+import { type Mistake, needsUsualTest, type PartBug } from "./planted-bug.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
 import { PART_BUGS } from "./planted-part-bugs.ts";
 import { withSeed } from "./renew-seeds.ts";
@@ -39,7 +39,8 @@ async function forEachItem<T>(run: () => Promise<T>): Promise<T> {
 /** What the bug's test prints up to its first failure, without the names of tests and the lines of source. */
 async function failureOf(bug: PartBug): Promise<string> {
   const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${bug.test}`];
-  const env = { ...process.env, ...ENGINE, NO_COLOR: "1", QDFS_PLANT: JSON.stringify(bug) };
+  const long = needsUsualTest(bug) && { QDFS_LONG: "" };
+  const env = { ...process.env, ...ENGINE, ...long, NO_COLOR: "1", QDFS_PLANT: JSON.stringify(bug) };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdout: "ignore", stderr: "pipe" });
   return (await new Response(child.stderr).text()).replace(/^(\(pass\)| *\d+ \|).*\n/gm, "");
 }
