@@ -1,13 +1,12 @@
 /**
  * Random programs must get the same results, errors and bytes from a mount as from the local disk. Afterwards a second mount must
- * show the same files, and the versions, the trash and the bytes on the DataNode must be what docs/guides/mount.md promises.
+ * show the same files, and the versions, the trash and the bytes on the DataNode must be what the pages about mounts promise.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { release } from "node:os";
-import { join } from "node:path";
 import { PATIENCE_MS } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { isDocumented } from "../documented.ts";
 import { Comparison, canCompare } from "./comparison.ts";
 import { DIFFERENCES } from "./differences.ts";
 import { generate, KINDS } from "./generate.ts";
@@ -34,9 +33,8 @@ const REGRESSIONS = {
   "appends to a large file do not store it again": `0 open 0 a O_RDWR|O_CREAT; 0 write 0 3000000${APPEND.repeat(4)}`,
 };
 
-test("docs/guides/mount.md names every known difference", () => {
-  const page = readFileSync(join(import.meta.dir, "../../../../docs/guides/mount.md"), "utf8");
-  expect(DIFFERENCES.map(({ because }) => because).filter((words) => !page.includes(words))).toEqual([]);
+test("the pages about mounts name every known difference", () => {
+  expect(DIFFERENCES.map(({ because }) => because).filter((words) => !isDocumented(words))).toEqual([]);
 });
 
 describe.if(canCompare)("a mount behaves like the local disk", () => {

@@ -1,11 +1,11 @@
 /** pjdfstest checks the results, errors, permissions and times that POSIX demands of each call. */
 import { expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../../src/tools/repository.ts";
 import { run, runCommand } from "../../../../src/tools/run-command.ts";
 import { PATIENCE_MS, startCluster } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { isDocumented } from "../documented.ts";
 import { TestMount } from "../harness.ts";
 import { canRun } from "./install.ts";
 import { FAILURES } from "./pjdfstest-failures.ts";
@@ -41,9 +41,8 @@ function parseResults(output: string) {
 
 const matches = (pattern: string, name: string): boolean => new Bun.Glob(pattern).match(name);
 
-test("each expected failure of pjdfstest follows from the page about mounts", () => {
-  const page = readFileSync(join(ROOT, "docs/guides/mount.md"), "utf8");
-  expect(FAILURES.map(({ because }) => because).filter((words) => !page.includes(words))).toEqual([]);
+test("each expected failure of pjdfstest follows from the pages about mounts", () => {
+  expect(FAILURES.map(({ because }) => because).filter((words) => !isDocumented(words))).toEqual([]);
 });
 
 test.if(mayChangeUser && (await canRun("pjdfstest")))(
