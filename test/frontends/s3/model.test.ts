@@ -86,6 +86,8 @@ async function prepare({ name, method, hasBucket, hasKey, inputs }) {
   if (name === "GetObjectAttributes") await complete(path, await uploadOfOnePart(path));
   else if (hasKey) await s3.send("PUT", path, "x");
   else await s3.send("PUT", path, "", { "x-amz-bucket-object-lock-enabled": String(name === "PutObjectLockConfiguration") });
+  // The conditions of a deletion are checked only if there is an object to delete.
+  if (name === "DeleteObjects") await s3.send("PUT", `${path}/${VALID.DeleteObjects.document.Object.Key}`, "x");
   return { path };
 }
 
