@@ -301,6 +301,37 @@ describe("clocks and the console", () => {
   });
 });
 
+/** The calls of `Promise.race` that include a sleep, or a variable that a timer settles. */
+function racesWithTimer(text: string): string[] {
+  const timer = String.raw`\b(?:after|setTimeout)\(`;
+  const isTimer = (name: string) =>
+    new RegExp(
+      String.raw`\b${name} = (?:(?:Bun\.)?sleep\(|pause\(|new Promise\b[^;]*${timer})|${timer}[^;]*\b${name}\.(?:resolve|reject)\b`,
+    ).test(text);
+  const racers = [...text.matchAll(/\bPromise\.race\((\[[^;]*\])\)/g)].map((match) => match[1] ?? "");
+  return racers.filter((list) => /\b(sleep|pause)\(/.test(list) || (list.match(/\w+/g) ?? []).some(isTimer));
+}
+
+describe("timeouts", () => {
+  test("use withTimeout, and not a race with a timer", () => {
+    expect(sources.filter(({ text }) => racesWithTimer(text).length > 0).map(({ file }) => file)).toEqual([
+      "src/client/cluster/cache-group.ts", // The timer is the expiry of the caches, which the caller may have to wait for.
+      "src/datanode/coordinator/file-change.ts", // The timer starts a hedge.
+      "src/host/backup-schedule/backup-process.ts", // The timer starts only when the process is told to stop.
+    ]);
+  });
+
+  test.each([
+    "await Promise.race([work(), sleep(timers, 5)]);",
+    "await Promise.race([\n  work(),\n  Bun.sleep(5),\n]);",
+    "const late = sleep(timers, 5); await Promise.race([work, late]);",
+    "const late = new Promise<void>((resolve) => { cancel = timers.after(5, resolve); }); await Promise.race([late, work]);",
+    "setTimeout(() => late.reject(error), 5); await Promise.race([work, late.promise]);",
+  ])("the race in %j is found", (text) => {
+    expect(racesWithTimer(text)).toHaveLength(1);
+  });
+});
+
 describe("errors", () => {
   test("are told from bugs with isOperatingFailure, and not by comparing their code with undefined", () => {
     const comparisons = /\bcodeOf\([\w.]+\) [!=]== undefined/g;

@@ -3,7 +3,7 @@
  * sockets and disks, the simulator passes in simulated ones.
  */
 
-import { sleep } from "../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../core/base/concurrency/timeout.ts";
 import { assert, codeOf, QdfsError } from "../core/base/errors.ts";
 import { isReplica } from "../core/cluster/map/map.ts";
 import { isJoining } from "../core/cluster/map/moves.ts";
@@ -173,12 +173,13 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   async stop(): Promise<void> {
     this.#parts.dispatcher.stop();
     this.#parts.workers.stop();
-    const timeout = sleep(this.#given.runtime.timers, DRAIN_MS);
-    await Promise.race([this.#parts.coordinator.idle(), timeout]);
+    const { clock, timers } = this.#given.runtime;
+    const endMs = clock.monotonicMs() + DRAIN_MS;
+    await withTimeout(timers, DRAIN_MS, this.#parts.coordinator.idle());
     await this.#parts.heartbeats.stop();
     this.#parts.dialer.close();
     this.#given.bulk.close();
-    await Promise.race([this.#parts.workers.idle(), timeout]);
+    await withTimeout(timers, Math.max(0, endMs - clock.monotonicMs()), this.#parts.workers.idle());
     try {
       await this.#parts.housekeeping.storeHeard();
       await this.#parts.replica.flush();

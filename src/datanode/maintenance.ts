@@ -1,6 +1,6 @@
 /** The maintenance requests of operators to one DataNode (proto/qdfs/v1/maintenance.proto): scrub, and repair of single files. */
 
-import { sleep } from "../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../core/base/errors.ts";
 import type { Path } from "../core/base/ids.ts";
 import { checkedName } from "../core/base/register-name.ts";
@@ -76,7 +76,7 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
     const open = copyFaults.openOf(paths);
     const since = request.since > 0 ? request.since - 1 : Math.min(copyFaults.foundCount, ...open.map(({ serial }) => serial));
     const all = Promise.all([...paths].map((path) => this.#repair(path)));
-    await Promise.race([all, sleep(runtime.timers, REPAIR_ANSWER_MS)]);
+    await withTimeout(runtime.timers, REPAIR_ANSWER_MS, all);
     const pending: Path[] = [];
     const unrepaired: Path[] = [];
     for (const path of paths) {

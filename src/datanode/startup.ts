@@ -3,7 +3,7 @@
  * refusal is recorded on the disk, so that the next start is refused, too, unless the cluster has been restored (P39).
  */
 
-import { sleep } from "../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../core/base/errors.ts";
 import type { NodeNumber } from "../core/base/ids.ts";
 import { nodeOf } from "../core/cluster/map/map.ts";
@@ -75,11 +75,10 @@ export class Startup {
       return;
     }
     if (this.#refusal !== undefined) return;
-    const timeout = sleep(runtime.timers, PROBE_MS);
     // If the disk is full or broken, nothing is recorded. The next start is then refused by the others.
     const written = replica.write({ refused: error.message }).catch(() => undefined);
     alarms.raise("refused", "", error.message);
-    const noted = Promise.race([Promise.all([written, heartbeats.send(true)]), timeout]);
+    const noted = withTimeout(runtime.timers, PROBE_MS, Promise.all([written, heartbeats.send(true)]));
     this.#refusal = { error, noted };
     void noted.then(() => onFatal(error));
   }
@@ -114,7 +113,7 @@ export class Startup {
     const { run } = nodeOf(maps.map, self);
     if (this.#refusal !== undefined || !run || run.id === joined.runs.at(-1)?.id) return;
     const announced = heartbeats.announceIncarnation().catch((error) => this.end(error));
-    await Promise.race([announced, sleep(runtime.timers, 2 * PROBE_MS)]);
+    await withTimeout(runtime.timers, 2 * PROBE_MS, announced);
   }
 
   /** @throws QdfsError DISK_REFUSED */

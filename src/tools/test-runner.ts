@@ -1,6 +1,8 @@
 /** What `npm test`, `npm run test:unit` and `npm run test:all` share in how they call `bun test`. */
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
+import { withTimeout } from "../core/base/concurrency/timeout.ts";
+import { processTimers } from "../host/supervisor/time-limit.ts";
 import { ROOT } from "./repository.ts";
 import { TestProgress } from "./test-progress.ts";
 
@@ -54,7 +56,7 @@ export async function runTests(
   });
   const printed = printProgress(child.stderr);
   const exitCode = await supervise(child);
-  await Promise.race([printed, Bun.sleep(REPORT_END_MS)]);
+  await withTimeout(processTimers, REPORT_END_MS, printed);
   // The caller exits next, which would drop what a slow reader has not taken yet.
   await new Promise((flushed) => process.stderr.write("\n", flushed));
   return exitCode;

@@ -17,7 +17,7 @@ const clock: Clock = {
   uptimeMs: () => uptime() * 1_000,
 };
 
-const timers: Timers & AlignedTimers = {
+export const realTimers: Timers & AlignedTimers = {
   after: (delayMs, run) => {
     const timer = setTimeout(run, Math.min(delayMs, TIMER_MS_MAX));
     return () => clearTimeout(timer);
@@ -52,7 +52,7 @@ const random: Random = {
 /** `level` selects what is logged to stderr. */
 export function realRuntime(level: LogLevel = "warn", format?: LogFormat): Runtime {
   const write = (line: string) => void writeSync(STDERR, `${line}\n`);
-  return { clock, timers, random, log: lineLog(level, clock.wallMs, write, format) };
+  return { clock, timers: realTimers, random, log: lineLog(level, clock.wallMs, write, format) };
 }
 
 /** Ends the process with this error, for servers that cannot continue: a broken invariant, an unusable disk, another cluster. */

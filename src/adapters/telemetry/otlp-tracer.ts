@@ -4,7 +4,7 @@
  */
 
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
-import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, isErrorCode, isFault, messageOf } from "../../core/base/errors.ts";
 import { metric } from "../../core/base/metrics/exposition.ts";
 import { redactedUrl } from "../../core/base/redact.ts";
@@ -138,7 +138,7 @@ export class OtlpTracer implements Tracer {
       await this.#sending;
       await this.#sendAll();
     };
-    await Promise.race([rest(), sleep(this.#runtime.timers, CLOSE_MS)]);
+    await withTimeout(this.#runtime.timers, CLOSE_MS, rest());
     this.#requests.close();
   }
 

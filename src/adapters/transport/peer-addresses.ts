@@ -4,6 +4,7 @@
  */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import type { Clock, Timers } from "../../core/ports.ts";
 
 /** A name is looked up again when it is used this long after its last lookup. */
@@ -77,7 +78,7 @@ export class PeerAddresses {
         known.nextLookupMs = this.#clock.monotonicMs() + RESOLVED_MS;
       });
     known.isConfirmed = false;
-    known.wait = new Promise((resolve) => void done.then(this.#timers.after(LOOKUP_WAIT_MS, resolve)).then(resolve));
+    known.wait = withTimeout(this.#timers, LOOKUP_WAIT_MS, done);
   }
 }
 

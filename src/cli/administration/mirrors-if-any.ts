@@ -1,5 +1,6 @@
 /** The mirrors for `qdfs status` and `qdfs doctor`, which must stay quick when the cluster is in trouble. */
 import type { Client } from "../../client/connect.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import type { MirrorStatus } from "../../core/cluster/health/mirror-status.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import type { StatusReply } from "../../core/wire/messages.ts";
@@ -19,7 +20,5 @@ export async function mirrorsIfAny(
     import("../../adapters/runtime/runtime.ts"),
   ]);
   const runtime = realRuntime("quiet");
-  const late = Promise.withResolvers<undefined>();
-  const cancel = runtime.timers.after(TIMEOUT_MS, () => late.resolve(undefined));
-  return await Promise.race([new Mirrors(client, runtime).listIfPossible(), late.promise]).finally(cancel);
+  return await withTimeout(runtime.timers, TIMEOUT_MS, new Mirrors(client, runtime).listIfPossible());
 }

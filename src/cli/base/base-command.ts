@@ -5,11 +5,12 @@
 
 import { Command, Option } from "clipanion";
 import type { Client, connect } from "../../client/connect.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, type ErrorCode, type Exit, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { quoted } from "../../core/base/shell.ts";
 import { parseAddresses, parseSeconds } from "../../core/base/units.ts";
 import { RETRY_MAX_MS } from "../../core/limits.ts";
-import { within } from "../../host/supervisor/time-limit.ts";
+import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { supernodeOfVariable } from "../config/token-file.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
 import { addressesOf, type Location, readClusters } from "../locations/clusters.ts";
@@ -241,12 +242,12 @@ export abstract class ClientCommand extends QdfsCommand {
     if (timeoutMs === undefined) return await working;
     const code = this.mutates ? "OUTCOME_UNKNOWN" : "DEADLINE";
     const usualHint = this.changesCluster ? "`qdfs status` shows whether it was done, and whether a SuperNode leads" : undefined;
-    const late = () =>
-      new QdfsError(code, `not finished within --timeout ${this.timeout}`, {
+    return await withTimeout(processTimers, timeoutMs + TIMEOUT_GRACE_MS, working, () => {
+      throw new QdfsError(code, `not finished within --timeout ${this.timeout}`, {
         timeoutMs,
         hint: adviceIfInterrupted() ?? usualHint,
       });
-    return await within(timeoutMs + TIMEOUT_GRACE_MS, working, late);
+    });
   }
 
   /** Like withClient, for two locations, which may be in different clusters. An undefined location is local. */

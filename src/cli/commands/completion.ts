@@ -1,8 +1,10 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../client/connect.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { formatEntryPath } from "../../core/views/files.ts";
+import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { ClientCommand } from "../base/base-command.ts";
 import { TOPICS } from "../help/topics.ts";
 import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../locations/clusters.ts";
@@ -133,8 +135,9 @@ export class CompletionCommand extends ClientCommand {
 
   /** Files and directories whose path begins with `word`. */
   async #remotePaths(word: string, cluster: string | undefined): Promise<readonly string[]> {
-    const late = () => Bun.sleep(PATHS_TIMEOUT_MS).then(() => []);
-    return await this.withClient((client) => Promise.race([pathsFrom(client, word), late()]), cluster);
+    const list = (client: Client): Promise<readonly string[]> =>
+      withTimeout(processTimers, PATHS_TIMEOUT_MS, pathsFrom(client, word), () => []);
+    return await this.withClient(list, cluster);
   }
 }
 

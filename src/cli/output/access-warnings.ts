@@ -1,6 +1,7 @@
 /** The warnings of commands that leave access different from what their user may expect. */
 
 import type { Client } from "../../client/connect.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { ignoreFailure, isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
@@ -12,7 +13,7 @@ import { type Audience, audienceOf } from "../../frontends/iam/bucket-access.ts"
 import { describeMove, type Move, publicAudience, UNCHECKED_USERS } from "../../frontends/iam/reach/audience.ts";
 import { obstacleAt, reachAt } from "../../frontends/iam/reach/places.ts";
 import { publicPlace, unlessDenied } from "../../frontends/iam/reach/public.ts";
-import { within } from "../../host/supervisor/time-limit.ts";
+import { processTimers } from "../../host/supervisor/time-limit.ts";
 import type { Output } from "./output.ts";
 
 /** A move needs only the DataNodes of its files, so it must not wait long for the servers that the check needs. */
@@ -41,9 +42,11 @@ export class MoveWarnings {
 
   async warn(client: Client, output: Output, move: Move): Promise<void> {
     if (this.#hasFailed) return;
-    const late = () => new QdfsError("WRONG_STATE", "the check took too long");
+    const onTimeout = (): never => {
+      throw new QdfsError("WRONG_STATE", "the check took too long");
+    };
     try {
-      const access = await within(CHECK_MS_MAX, this.#describe(client, output, move), late);
+      const access = await withTimeout(processTimers, CHECK_MS_MAX, this.#describe(client, output, move), onTimeout);
       const lines = [`moving ${move.from} to ${move.to} changes who has access:`, ...access];
       if (access.length > 0) output.warning(lines.map((line) => oneLine(line)).join("\n  "), { ...move, access });
     } catch (thrown) {

@@ -1,6 +1,9 @@
 /** SIGINT and SIGTERM end a command at once (130), unless it handles them: servers drain, and bench prints its result so far. */
+
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { removeTemporaries } from "../../host/local/replace-file.ts";
+import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { type FailureFormat, reportFailure } from "../output/failure.ts";
 
 export type Stop = "SIGINT" | "SIGTERM";
@@ -35,7 +38,7 @@ export function watchSignals(format: () => FailureFormat): void {
   for (const signal of STOPS) {
     process.on(signal, async () => {
       if (process.listenerCount(signal) > 1) return;
-      if (cleanUp !== undefined) await Promise.race([cleanUp(), Bun.sleep(CLEAN_UP_MS_MAX)]);
+      if (cleanUp !== undefined) await withTimeout(processTimers, CLEAN_UP_MS_MAX, cleanUp());
       removeTemporaries();
       if (isStopExpected && signal === "SIGTERM") process.exit(Exit.DONE);
       reportFailure(new QdfsError("INTERRUPTED", `interrupted by ${signal}`, { hint: advice }), format());

@@ -1,4 +1,6 @@
 /** Finds out what already runs at the addresses that a starting server wants to join or to listen on. */
+
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -62,7 +64,7 @@ export async function withPortOwner(runtime: Runtime, error: QdfsError): Promise
   const { host, port } = error.details;
   if (typeof host !== "string" || typeof port !== "number") return error;
   const address = formatAddress(isWildcard(host) ? "127.0.0.1" : host, port);
-  const reply = await Promise.race([askMap(runtime, address).catch(ignoreFailure), Bun.sleep(CONNECT_MS)]);
+  const reply = await withTimeout(runtime.timers, CONNECT_MS, askMap(runtime, address).catch(ignoreFailure));
   if (!reply) return error;
   const node = reply.map.nodes.find(({ grpc, http }) => grpc === address || http === address);
   const owner = `${node === undefined ? "a server" : nodeName(node.number)} of ${formatCluster(reply)}`;

@@ -2,9 +2,11 @@
 
 import { rmdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { Exit, messageOf } from "../../core/base/errors.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
 import { PARENT_ENV, type Ready } from "../../host/supervisor/child-protocol.ts";
+import { processTimers } from "../../host/supervisor/time-limit.ts";
 import type { Output } from "../output/output.ts";
 import { takeSignals } from "../process/signals.ts";
 
@@ -66,10 +68,8 @@ export async function serveUntilStopped(
   const { orphan, why } = await stopped;
   const name = "id" in ready ? `qdfs ${ready.role} ${ready.id}` : `qdfs ${ready.role}`;
   output.notice(`${name}: ${why}, draining`);
-  await Promise.race([
-    drain().catch((error: unknown) => output.notice(`${name}: error while draining: ${messageOf(error)}`)),
-    Bun.sleep(orphan ? ORPHAN_DRAIN_MS : DRAIN_MS),
-  ]);
+  const drained = drain().catch((error: unknown) => output.notice(`${name}: error while draining: ${messageOf(error)}`));
+  await withTimeout(processTimers, orphan ? ORPHAN_DRAIN_MS : DRAIN_MS, drained);
   if (orphan && process.env[PARENT_ENV] === "temporary" && "dataDir" in ready) removeData(ready.dataDir);
   return Exit.DONE;
 }

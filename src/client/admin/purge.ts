@@ -3,6 +3,7 @@
 import { ADMINS, requireRole } from "../../core/access/table.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, hasCode, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -110,7 +111,7 @@ async function purgeOnce(
         if (typeof reply === "string" || reply.done) working.delete(node);
         if (working.size === 0) resolve();
         if (absent.has(node) || (step === steps.at(-1) && !working.has(node))) return;
-        if (!working.has(node)) await Promise.race([allDone, sleep(runtime.timers, KEEP_ALIVE_MS)]);
+        if (!working.has(node)) await withTimeout(runtime.timers, KEEP_ALIVE_MS, allDone);
       } while (working.size > 0);
     };
     await Promise.all([...working].map(follow));

@@ -1,6 +1,6 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
-import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf } from "../../core/base/register-name.ts";
@@ -149,7 +149,7 @@ export class ChunkStores {
     this.#isClosing = true;
     if (this.#copies.size === 0) return;
     const copies = Promise.allSettled(this.#copies);
-    await Promise.race([copies, sleep(this.#runtime.timers, CLOSE_TIMEOUT_MS)]);
+    await withTimeout(this.#runtime.timers, CLOSE_TIMEOUT_MS, copies);
   }
 
   /**

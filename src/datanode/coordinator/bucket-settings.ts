@@ -5,7 +5,7 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
@@ -144,7 +144,7 @@ export class BucketSettings {
       reading = this.#look(bucket).finally(() => this.#reading.delete(bucket));
       this.#reading.set(bucket, reading);
     }
-    await Promise.race([reading, sleep(this.#runtime.timers, TIMEOUT_MS)]);
+    await withTimeout(this.#runtime.timers, TIMEOUT_MS, reading);
     return this.#fresh(bucket)?.settings;
   }
 

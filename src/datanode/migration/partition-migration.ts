@@ -24,6 +24,7 @@
  */
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
@@ -278,9 +279,8 @@ export class PartitionMigration {
   #ask(node: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const called = this.#peers.call(node, configuration, body, timeoutMs);
     if (node !== this.#maps.self) return called;
-    return new Promise((resolve, reject) => {
-      const cancel = this.#runtime.timers.after(timeoutMs, () => reject(new QdfsError("DEADLINE", "did not finish in time")));
-      called.finally(cancel).then(resolve, reject);
+    return withTimeout(this.#runtime.timers, timeoutMs, called, () => {
+      throw new QdfsError("DEADLINE", "did not finish in time");
     });
   }
 

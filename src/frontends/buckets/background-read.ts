@@ -1,4 +1,6 @@
 /** Keeps the latest result of a read for status pages and metrics, which must answer even while the cluster does not. */
+
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 
@@ -27,9 +29,7 @@ export class BackgroundRead<Value> {
     if (clock.monotonicMs() - this.#triedAtMs < everyMs) return;
     this.#reading ??= this.#read(read);
     if (waitMs === 0) return;
-    const late = Promise.withResolvers<void>();
-    const cancel = timers.after(waitMs, late.resolve);
-    await Promise.race([this.#reading, late.promise]).finally(cancel);
+    await withTimeout(timers, waitMs, this.#reading);
   }
 
   async #read(read: () => Promise<Value | undefined>): Promise<void> {

@@ -4,7 +4,8 @@
  */
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
-import { Pauses, pause } from "../../core/base/concurrency/sleep.ts";
+import { Pauses } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -115,11 +116,8 @@ export class Locks implements LockCalls {
   /** Gives up all leases. For the end of the mount, after its files have been stored. */
   async stop(): Promise<void> {
     this.#pauses.end();
-    const ended = new AbortController();
-    const released = forEachConcurrently([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop()).finally(() =>
-      ended.abort(),
-    );
-    await Promise.race([released, pause(this.#ports.runtime.timers, STOP_MS, ended.signal)]);
+    const released = forEachConcurrently([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop());
+    await withTimeout(this.#ports.runtime.timers, STOP_MS, released);
   }
 
   // ----------------------------------------------------------------------------------------------------- waiting

@@ -1,7 +1,8 @@
 /** Keeps a file that could not be stored in a local rescue file. */
 
 import type { Draft } from "../../client/files/draft.ts";
-import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
+import { ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { finishRescue, type Range, type Rescue, type RescueReport } from "../../core/base/journal.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
@@ -77,13 +78,6 @@ class Filler {
 
   /** Undefined: the read has failed, or takes too long. */
   #read(from: number, to: number): Promise<readonly Uint8Array[] | undefined> {
-    return new Promise((resolve, reject) => {
-      const cancel = this.#timers.after(this.#timeoutMs, () => resolve(undefined));
-      const failed = (error: unknown): void => (!isOperatingFailure(error) ? reject(error) : resolve(undefined));
-      void this.#draft
-        .read(from, to - from)
-        .then(resolve, failed)
-        .finally(cancel);
-    });
+    return withTimeout(this.#timers, this.#timeoutMs, this.#draft.read(from, to - from).catch(ignoreFailure));
   }
 }

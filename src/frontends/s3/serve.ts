@@ -24,6 +24,7 @@ import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { connect } from "../../client/connect.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { assert, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
@@ -322,11 +323,10 @@ class S3Listener {
     this.#reporter.stop();
     this.#stopRefreshingKeys?.();
     this.#stopWatchingCertificate?.();
-    const late = new Promise<void>((resolve) => runtime.timers.after(DRAIN_MS, resolve));
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve())).then(() =>
       Promise.all([readNotifier.flush(), gateway.callers.flushSignIns()]),
     );
-    await Promise.race([Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]), late]);
+    await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
     await requestLog?.flush();
     await closeResources(this.#parts);

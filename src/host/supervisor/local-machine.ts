@@ -4,6 +4,7 @@
  */
 import { connect, type Socket } from "node:net";
 import { addressesIn } from "../../core/access/token.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { parseAddress } from "../../core/base/units.ts";
@@ -11,6 +12,7 @@ import { DISK_FAULTS, type DiskProblem } from "../../core/cluster/health/disk-pr
 import { CONNECT_MS } from "../../core/limits.ts";
 import { LOCAL_ROUTE, type LocalAnswer, MACHINE_PORT_OFFSET } from "./machine-route.ts";
 import type { MachineRecord } from "./machines/machine-record.ts";
+import { processTimers } from "./time-limit.ts";
 
 const DEFAULT_PORT = 7000;
 const ANSWER_BYTES_MAX = 256 * 1024;
@@ -99,7 +101,6 @@ async function askForDirectories(port: number, isNeedless?: () => Promise<boolea
 
 function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
   const { promise, resolve } = Promise.withResolvers<LocalAnswer | undefined>();
-  const late = setTimeout(() => resolve(undefined), CONNECT_MS);
   let answer = "";
   socket.setEncoding("utf8").on("close", () => resolve(undefined));
   socket.on("data", (text: string) => {
@@ -116,7 +117,7 @@ function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
     else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
   });
   socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
-  return promise.finally(() => clearTimeout(late));
+  return withTimeout(processTimers, CONNECT_MS, promise);
 }
 
 function asDiskProblem(value: unknown): DiskProblem | undefined {

@@ -19,6 +19,7 @@
  */
 
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
@@ -98,9 +99,8 @@ export async function takeOver(
     }
   };
   const askAll = async (dryRun: boolean): Promise<void> => {
-    const late = sleep(runtime.timers, PROBE_MS);
     const addresses = new Set([...map.nodes.map(({ grpc }) => grpc), ...early.callers]);
-    await Promise.all([...addresses].map((at) => Promise.race([ask(at, dryRun), late])));
+    await withTimeout(runtime.timers, PROBE_MS, Promise.all([...addresses].map((at) => ask(at, dryRun))));
   };
   const isAway = (number: NodeNumber): boolean => !followers.has(nodeOf(map, number));
   const isFollowed = (set: ReplicaSet): boolean => set.nodes.length - set.nodes.filter(isAway).length >= followNeed(set);
@@ -137,9 +137,11 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
     if (at === address) continue;
     const connection = control.connect(at);
     try {
-      const late = sleep(runtime.timers, PROBE_MS);
-      const status = await Promise.race([connection.status({ eventual: true }), late]); // DataNodes cannot answer this
-      const other = status && (await Promise.race([connection.getMap(), late]));
+      const endMs = runtime.clock.monotonicMs() + PROBE_MS;
+      // DataNodes cannot answer this call.
+      const status = await withTimeout(runtime.timers, PROBE_MS, connection.status({ eventual: true }));
+      const other =
+        status && (await withTimeout(runtime.timers, Math.max(0, endMs - runtime.clock.monotonicMs()), connection.getMap()));
       if (other?.map.clusterId === map.clusterId && other.map.generation >= map.generation) throw stillServed(map, at);
     } catch (error) {
       if (!isOperatingFailure(error) || codeOf(error) === "SUPERSEDED") throw error;

@@ -17,7 +17,7 @@
  * this one takes it (P26).
  */
 
-import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
@@ -185,11 +185,10 @@ export async function mapsAt(
   { clusterId, nodes }: ClusterMap,
   elsewhere: Iterable<string> = [],
 ): Promise<readonly (readonly [string, ClusterMap])[]> {
-  const late = sleep(runtime.timers, PROBE_MS);
   const names = new Map([...elsewhere].map((address) => [address, address]));
   for (const { number, grpc } of nodes) names.set(grpc, nodeName(number));
   const answers = [...names].map(async ([address, name]) => {
-    const map = await Promise.race([mapAt(runtime, control, address), late]);
+    const map = await withTimeout(runtime.timers, PROBE_MS, mapAt(runtime, control, address));
     return map?.clusterId === clusterId ? [[name, map] as const] : [];
   });
   return (await Promise.all(answers)).flat();

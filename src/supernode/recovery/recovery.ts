@@ -14,6 +14,7 @@
  */
 
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
@@ -22,7 +23,7 @@ import { followNeed, GENERATION_MAX, openGeneration } from "../../core/cluster/m
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../core/limits.ts";
-import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
 import type { ClusterMap, FollowReply, ReplicaSet } from "../../core/wire/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
 import { requireEnded } from "../membership/incarnations.ts";
@@ -193,13 +194,9 @@ class Recovery {
 
   /** Waits for at most RECOVERY_ANSWER_MS. Addresses with an unanswered request are skipped. */
   async #askAll(addresses: readonly string[], run: (server: ControlConnection, address: string) => Promise<void>): Promise<void> {
-    let cancel: Cancel = () => undefined;
-    const late = new Promise<void>((resolve) => {
-      cancel = this.#parts.runtime.timers.after(RECOVERY_ANSWER_MS, resolve);
-    });
     const free = addresses.filter((address) => !this.#asking.has(address));
-    await Promise.race([late, Promise.all(free.map((address) => this.#ask(address, run)))]);
-    cancel();
+    const asked = Promise.all(free.map((address) => this.#ask(address, run)));
+    await withTimeout(this.#parts.runtime.timers, RECOVERY_ANSWER_MS, asked);
   }
 
   async #ask(address: string, run: (server: ControlConnection, address: string) => Promise<void>): Promise<void> {

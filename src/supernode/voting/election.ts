@@ -7,7 +7,7 @@
  * A member that does not vote takes the first step, too. The answers tell it who is up, and whether it was removed.
  */
 
-import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { isMajority, isVoter, withLeader } from "../../core/cluster/map/supernodes.ts";
 import { baseOf, compareTerms, termOf } from "../../core/cluster/map/votes.ts";
@@ -84,7 +84,7 @@ export class Election {
    */
   async #try(isWanted: () => boolean): Promise<ClusterMap | undefined> {
     const { runtime, known, voter, peers, askDataNodes } = this.#parts;
-    const asked = Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)]);
+    const asked = withTimeout(runtime.timers, DATANODES_MS, askDataNodes());
     const [wouldPromise] = await Promise.all([this.#collect(null), asked]);
     if (wouldPromise === undefined || !isWanted()) return undefined;
     const round = Math.max(this.#round, voter.promised.round) + 1;

@@ -5,7 +5,8 @@
  * therefore share heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
 
-import { nextRunMs, Pauses, sleep } from "../../core/base/concurrency/sleep.ts";
+import { nextRunMs, Pauses } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { compareTerms } from "../../core/cluster/map/votes.ts";
@@ -137,7 +138,7 @@ export class Leadership implements Majority {
       const { fields } = records.offer(this.#link(member.number).records); // such as the event of its own removal
       return this.#send(member, { ...fields, resigning: true });
     });
-    await Promise.race([Promise.all(told), sleep(runtime.timers, PROBE_MS)]);
+    await withTimeout(runtime.timers, PROBE_MS, Promise.all(told));
   }
 
   /** Ends the term without telling the members. Returns the error with which all requests for a majority now fail. */

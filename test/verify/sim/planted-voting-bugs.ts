@@ -34,10 +34,9 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
       {
         file: "src/supernode/voting/leadership.ts",
         find: "await this.#waitForMajority(proposed);",
-        replace: `await Promise.race([
-          this.#waitForMajority(proposed),
-          sleep(this.#parts.runtime.timers, LEAD_MS).then(() => Promise.reject(new QdfsError("SUPERSEDED", "no majority"))),
-        ]);`,
+        replace: `await withTimeout(this.#parts.runtime.timers, LEAD_MS, this.#waitForMajority(proposed), () => {
+          throw new QdfsError("SUPERSEDED", "no majority");
+        });`,
       },
     ],
     recipe,
@@ -75,9 +74,7 @@ export const VOTING_PART_BUGS: readonly PartBug[] = [
   {
     name: "datanodes-not-asked",
     wrong: "a take-over trusts the voters alone, although one has forgotten its votes (P26)",
-    edits: [
-      { file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" },
-    ],
+    edits: [{ file: ELECTION, find: "withTimeout(runtime.timers, DATANODES_MS, askDataNodes())", replace: "undefined" }],
     test: "test/supernode/election.test.ts",
   },
   {

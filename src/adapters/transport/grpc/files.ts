@@ -12,6 +12,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { bearerIn } from "../../../core/access/file-credential.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { AssertionFailed, ERRORS, ignoreFailure, isDefinite, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import type { Caller, Credentials, Gate, Runtime } from "../../../core/ports.ts";
@@ -89,10 +90,7 @@ export class FilesService {
   async drain(spanMs: number): Promise<void> {
     if (this.#isStopping) return;
     this.#isStopping = true;
-    const late = Promise.withResolvers<void>();
-    const cancel = this.#runtime.timers.after(spanMs, late.resolve);
-    await Promise.race([Promise.allSettled(this.#calls), late.promise]);
-    cancel();
+    await withTimeout(this.#runtime.timers, spanMs, Promise.allSettled(this.#calls));
     await (await this.#frontEnd)?.close();
   }
 

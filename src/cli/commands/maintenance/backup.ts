@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { Exit, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
@@ -9,7 +10,7 @@ import { formatMany, formatSize, parseDuration } from "../../../core/base/units.
 import type { Target } from "../../../host/backup/target/target.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
-import { within } from "../../../host/supervisor/time-limit.ts";
+import { processTimers } from "../../../host/supervisor/time-limit.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { backupKeyFlag, parseBackupPeriod } from "../../flags/backup-flags.ts";
@@ -104,9 +105,11 @@ export class BackupCommand extends ClientCommand {
     const locate = (): Promise<Target> => locateTarget(typed, this, output);
     if (this.to !== undefined) return await this.#saveStore(output, typed, locate);
     const timeoutMs = this.timeoutMs();
-    const late = (): QdfsError => new QdfsError("DEADLINE", `not finished within --timeout ${this.timeout}`);
     const inspecting = this.#inspect(output, locate);
-    return await (timeoutMs === undefined ? inspecting : within(timeoutMs, inspecting, late));
+    if (timeoutMs === undefined) return await inspecting;
+    return await withTimeout(processTimers, timeoutMs, inspecting, () => {
+      throw new QdfsError("DEADLINE", `not finished within --timeout ${this.timeout}`);
+    });
   }
 
   #refuseStrayFlags(): void {

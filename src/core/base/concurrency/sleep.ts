@@ -1,3 +1,5 @@
+import type { CancellableTimers } from "./timeout.ts";
+
 /** Waits for this long by these timers. In the simulator they are virtual. */
 export function sleep(timers: { after(delayMs: number, run: () => void): unknown }, delayMs: number): Promise<void> {
   return new Promise((resolve) => void timers.after(delayMs, resolve));
@@ -30,11 +32,7 @@ export function nextRunMs(timers: AlignedTimers, periodMs: number): number {
 }
 
 /** Waits for this long, or until the signal fires. */
-export async function pause(
-  timers: { after(delayMs: number, run: () => void): () => void },
-  delayMs: number,
-  signal: AbortSignal,
-): Promise<void> {
+export async function pause(timers: CancellableTimers, delayMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise<void>((resolve) => {
     const end = (): void => {
@@ -49,10 +47,10 @@ export async function pause(
 
 /** Sleeps that `end` can interrupt. An instance can be used repeatedly. */
 export class Pauses {
-  readonly #timers: { after(delayMs: number, run: () => void): () => void };
+  readonly #timers: CancellableTimers;
   readonly #ends = new Set<() => void>();
 
-  constructor(timers: { after(delayMs: number, run: () => void): () => void }) {
+  constructor(timers: CancellableTimers) {
     this.#timers = timers;
   }
 

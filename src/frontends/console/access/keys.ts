@@ -1,7 +1,7 @@
 /** The web console's API calls for S3 keys and presigned links. */
 
 import type { Client } from "../../../client/client.ts";
-import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDuration } from "../../../core/base/units.ts";
 import { isOpen, isUsersAccount } from "../../../core/cluster/accounts.ts";
@@ -91,7 +91,7 @@ export class OwnKeyWatch {
   /** @throws QdfsError ACCESS_DENIED */
   async check(client: Client): Promise<void> {
     if (isOpen(client.map)) return; // without authentication, the key of a gateway cannot be revoked
-    await this.#looks.get(this.#accessKey, () => Promise.race([this.#look(client), sleep(this.#runtime.timers, KNOWN_MS)]));
+    await this.#looks.get(this.#accessKey, () => withTimeout(this.#runtime.timers, KNOWN_MS, this.#look(client)));
     if (this.#isRevoked) throw revoked();
   }
 

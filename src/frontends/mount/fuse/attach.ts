@@ -1,6 +1,8 @@
 /** Mounts and unmounts. Root calls the kernel itself. Other users need `fusermount3`, which does it for them. */
 import { closeSync, existsSync, openSync } from "node:fs";
 import { statfs } from "node:fs/promises";
+import { realTimers } from "../../../adapters/runtime/runtime.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { MountFlag, mount, receiveDescriptor, socketPair, unmount } from "./libc.ts";
@@ -123,7 +125,8 @@ export async function removeDeadMount(point: string): Promise<boolean> {
   const found = mountAt(point);
   if (found?.type !== `fuse.${SUBTYPE}`) return false;
   // The kernel never answers statfs from a cache.
-  const answer = await Promise.race([statfs(point).then(() => "", systemCode), Bun.sleep(ALIVE_AFTER_MS)]);
+  const asked = statfs(point).then(() => "", systemCode);
+  const answer = await withTimeout(realTimers, ALIVE_AFTER_MS, asked);
   if (answer === undefined) {
     const hint = `if its process has ended, root can remove it with \`${shellCommand`umount -f ${point}`}\``;
     throw failure(`${found.source} is already mounted at ${point}, and does not answer`, hint);

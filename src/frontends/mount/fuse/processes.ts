@@ -5,6 +5,8 @@
 import { readlinkSync } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
 import { constants } from "node:os";
+import { realTimers } from "../../../adapters/runtime/runtime.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { type Closed, UNKNOWN_PID } from "../types.ts";
 import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
@@ -49,10 +51,8 @@ function isProcOfOurNamespace(): boolean {
 }
 
 function orElse(unknown: boolean, answer: Promise<boolean>): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, TIMEOUT_MS, unknown);
-    void answer.then(resolve, () => resolve(unknown)).finally(() => clearTimeout(timer));
-  });
+  const orUnknown = (): boolean => unknown;
+  return withTimeout(realTimers, TIMEOUT_MS, answer.catch(orUnknown), orUnknown);
 }
 
 /** Reads a file in /proc/PID. Returns "" if the process has exited or belongs to another user. */

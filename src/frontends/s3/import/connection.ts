@@ -12,6 +12,7 @@ import { sign } from "aws4";
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { type RetryPolicy, retry } from "../../../core/base/concurrency/retry.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, type Details, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
@@ -198,18 +199,17 @@ export class Connection {
             ),
     });
     const request = this.#open(whole);
-    const cancel = runtime.timers.after(timeoutMs, () => reject(new Error(`timeout after ${timeoutMs / 1000} s`)));
     request.on("response", (answer) => read(answer).then(resolve, reject)).on("error", reject);
     sendBody(request, whole.body);
     try {
-      return await promise;
+      return await withTimeout(runtime.timers, timeoutMs, promise, () => {
+        throw new Error(`timeout after ${timeoutMs / 1000} s`);
+      });
     } catch (error) {
       request.destroy();
       if (error instanceof Error && "code" in error && NOT_CONNECTED.test(String(error.code)))
         throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} cannot be reached: ${messageOf(error)}`);
       throw new QdfsError("OUTCOME_UNKNOWN", `${endpoint.origin} did not answer: ${messageOf(error)}`);
-    } finally {
-      cancel();
     }
   }
 

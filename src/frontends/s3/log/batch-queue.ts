@@ -1,4 +1,6 @@
 /** Writes log entries in batches, in the background. Requests never wait for a log: if the queue is full, entries are dropped. */
+
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { messageOf } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
@@ -59,10 +61,8 @@ export class BatchQueue<Entry> {
 
   /** Tries to write what is queued, for a limited time. Never rejects. */
   async flush(): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const cancel = this.#runtime.timers.after(FLUSH_MS, late.resolve);
-    await Promise.race([Promise.resolve(this.#writing).then(() => this.#start()), late.promise]);
-    cancel();
+    const written = Promise.resolve(this.#writing).then(() => this.#start());
+    await withTimeout(this.#runtime.timers, FLUSH_MS, written);
     this.#unschedule();
   }
 

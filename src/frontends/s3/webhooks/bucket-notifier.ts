@@ -9,7 +9,8 @@ import { watchedVersionOf } from "../../../client/files/watch.ts";
 import type { FileVersion, WatchEvent, WatchedVersion } from "../../../client/types.ts";
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { again, backoff, NEVER_GIVE_UP, retry } from "../../../core/base/concurrency/retry.ts";
-import { pause, sleep } from "../../../core/base/concurrency/sleep.ts";
+import { pause } from "../../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { LineLimit } from "../../../core/base/line-limit.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
 import { type Mark, type Progress, resumePoint } from "../../../core/bucket-settings/webhook-progress.ts";
@@ -89,7 +90,7 @@ export class BucketNotifier {
 
   async end(): Promise<void> {
     this.#ended.abort();
-    await Promise.race([this.#events.settled(), sleep(this.#parts.runtime.timers, ENDING_MS)]);
+    await withTimeout(this.#parts.runtime.timers, ENDING_MS, this.#events.settled());
   }
 
   async #run(): Promise<void> {

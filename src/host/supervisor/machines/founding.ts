@@ -8,6 +8,7 @@ import { HttpControlDialer } from "../../../adapters/transport/http/control.ts";
 import { type Client, connect } from "../../../client/connect.ts";
 import type { Token } from "../../../core/access/token.ts";
 import { deadline, retry } from "../../../core/base/concurrency/retry.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { formatAddress } from "../../../core/base/units.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
@@ -89,7 +90,7 @@ export class Founding {
     );
     let started: readonly Ready[] | undefined;
     while (started === undefined) {
-      started = await Promise.race([starting, Bun.sleep(10 * POLL_MS).then(() => undefined)]);
+      started = await withTimeout(runtime.timers, 10 * POLL_MS, starting);
       if (started === undefined) await vouchFor(client, members);
     }
     if (join !== undefined) {

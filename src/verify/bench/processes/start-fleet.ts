@@ -1,7 +1,9 @@
 /** The client processes of `qdfs bench --procs K`. They are children of this process and never outlive it. */
+
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Clock } from "../../../core/ports.ts";
-import { within } from "../../../host/supervisor/time-limit.ts";
+import { processTimers } from "../../../host/supervisor/time-limit.ts";
 import type { Fleet, FleetJob } from "../fleet.ts";
 import { BenchChild } from "./child-process.ts";
 import { closeAll, namelessFile, replay } from "./records.ts";
@@ -74,6 +76,7 @@ export async function startFleet(job: FleetJob, options: FleetOptions): Promise<
 }
 
 async function inTime(child: BenchChild): Promise<void> {
-  const late = new QdfsError("DEADLINE", `${child.name} is not ready after ${BENCH_PROCESS_START_MS / 1000} s`);
-  await within(BENCH_PROCESS_START_MS, child.ready, () => late);
+  await withTimeout(processTimers, BENCH_PROCESS_START_MS, child.ready, () => {
+    throw new QdfsError("DEADLINE", `${child.name} is not ready after ${BENCH_PROCESS_START_MS / 1000} s`);
+  });
 }
