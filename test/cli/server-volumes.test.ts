@@ -7,10 +7,10 @@ import { openConnection } from "../../src/adapters/storage/sqlite/driver.ts";
 import { chooseVolumes, type VolumeSources } from "../../src/cli/serve/server-volumes.ts";
 import { clusterRootOf } from "../../src/host/supervisor/up-directory.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { launch, ROOT_KEY } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { builtBinary, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
+import { launch, ROOT_KEY } from "../support/qdfs-server.ts";
 
 /** Writes a store that has what a start creates, and these registers. */
 function storeWith(directory: string, registers: Readonly<Record<string, string>>): readonly string[] {
@@ -99,7 +99,7 @@ test.if(LONG)("the start and the doctor name both directories, and their advice 
   {
     await using server = await start(data);
     const both = `${data}, but its variables or volumes also name ${minio.root}`;
-    expect(server.said()).toContain(both);
+    expect(server.log()).toContain(both);
     expect(await server.qdfs("doctor --json")).toContain(both);
     await server.qdfs("backup --to ~/backup --init --backup-key ~/key");
   }

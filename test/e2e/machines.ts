@@ -13,8 +13,9 @@ import { formatClusterSecret, SECRET_BYTES } from "../../src/core/access/cluster
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
-import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
+import { builtBinary, readLines, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
+import { type SpawnedServer, spawnServer } from "../support/spawn-server.ts";
 
 const { PATH = "" } = withAdminPath({ PATH: process.env.PATH });
 const IS_ROOT = process.getuid?.() === 0;
@@ -138,17 +139,6 @@ export class TestNetwork implements AsyncDisposable {
 }
 
 /** One run of `qdfs server`. */
-export interface ServerRun {
-  /** Resolves with the ready line. Rejects with the log if the server ends before. */
-  readonly ready: Promise<Record<string, unknown>>;
-  /** The exit code, once all output has been read. */
-  readonly exited: Promise<number>;
-  /** Everything that it has written on stderr so far. */
-  log(): string;
-  /** Waits until the log has this text. */
-  says(text: string): Promise<void>;
-}
-
 export class TestMachine {
   readonly name: string;
   /** The URLs at which the test reaches this machine's ports 9000 and 9001. */
@@ -185,7 +175,7 @@ export class TestMachine {
   }
 
   /** Starts `qdfs server` with these arguments. By default, its environment has ROOT_KEY. */
-  start(args: readonly string[], env: Readonly<Record<string, string>> = ROOT_ENV): ServerRun {
+  start(args: readonly string[], env: Readonly<Record<string, string>> = ROOT_ENV): SpawnedServer<Record<string, unknown>> {
     const command = [
       ...this.#entering,
       "setpriv",
@@ -198,31 +188,12 @@ export class TestMachine {
       "1",
       "--json",
     ];
-    const child = Bun.spawn(command, { env: { ...this.#env, ...env }, stdin: "ignore", stdout: "pipe", stderr: "pipe" });
-    endWithThisProcess(child);
-    this.#server = child;
-    const ready = Promise.withResolvers<Record<string, unknown>>();
-    ready.promise.catch(() => {}); // a test may expect the start to fail
-    let log = "";
-    const show = (line: string): string => {
+    const onLine = (line: string): void => {
       if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`${(performance.now() / 1000).toFixed(1)} ${this.name}: ${line}\n`);
-      return line;
     };
-    const note = (line: string): void => {
-      log += `${show(line)}\n`;
-    };
-    const reading = [readLines(child.stdout, (line) => ready.resolve(JSON.parse(show(line)))), readLines(child.stderr, note)];
-    const exited = Promise.all(reading).then(() => child.exited);
-    let hasEnded = false;
-    void exited.then((exit) => {
-      hasEnded = true;
-      ready.reject(new Error(`${this.name} has ended with ${exit}: ${log.slice(-2_000)}`));
-    });
-    const says = async (text: string): Promise<void> => {
-      await until(() => log.includes(text) || hasEnded, "").catch(() => {});
-      if (!log.includes(text)) throw new Error(`${this.name} has not said "${text}": ${log.slice(-2_000)}`);
-    };
-    return { ready: ready.promise, exited, log: () => log, says };
+    const server = spawnServer<Record<string, unknown>>(command, { env: { ...this.#env, ...env }, name: this.name, onLine });
+    this.#server = server.child;
+    return server;
   }
 
   /** Stops the server with SIGTERM. */

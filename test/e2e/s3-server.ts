@@ -1,7 +1,7 @@
 /** Runs `qdfs server` on one directory, with a bucket and an S3 client that never retries. */
 import { S3 } from "@aws-sdk/client-s3";
-import { launch } from "../host/minio/server.ts";
 import { builtBinary } from "../support/harness.ts";
+import { launch } from "../support/qdfs-server.ts";
 
 export const BUCKET = "objects";
 

@@ -1,8 +1,8 @@
 /** The S3 endpoint and the page: other people's programs and browsers talk to them, and whoever else reaches them. */
 import { describe, expect } from "bun:test";
-import { sign } from "aws4";
 import fc from "fast-check";
 import { CALLS } from "../../src/frontends/console/calls.ts";
+import { S3Caller } from "../support/s3-caller.ts";
 import { fuzzing } from "./fuzz.ts";
 import { AT_ONCE, expectNoBug, parsed, plain, startFuzzCluster } from "./ports.ts";
 import { ascii, brokenRequest, exchange, latin1, methods, onOneLine, wholeRequest } from "./raw-requests.ts";
@@ -128,10 +128,10 @@ describe("the S3 endpoint", () => {
       size: "max",
     }),
     async (requests) => {
-      const { s3: host, accessKey: accessKeyId, secretKey: secretAccessKey } = cluster.now;
+      const { s3: host, accessKey, secretKey } = cluster.now;
+      const s3 = new S3Caller({ endpoint: `http://${host}`, accessKey, secretKey });
       const signed = (method: string, path: string, headers: Readonly<Record<string, string>>, body: string) => {
-        const options = { service: "s3", region: "us-east-1", method, host, path, headers: { ...headers } };
-        const { headers: all = {} } = sign(options, { accessKeyId, secretAccessKey });
+        const all = s3.sign(method, path, { headers, signsBody: true }); // The signature is that of an empty body.
         return wholeRequest(
           method,
           path,

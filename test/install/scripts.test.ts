@@ -7,10 +7,10 @@ import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run, runCommand } from "../../src/tools/run-command.ts";
 import { send } from "../host/minio/requests.ts";
-import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { builtBinary, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
+import { launch } from "../support/qdfs-server.ts";
 
 const isLinux = process.platform === "linux";
 

@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { formatCount, formatSize, parseCount, parseSize } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";
-import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { builtBinary, bytesOf } from "../support/harness.ts";
+import { launch } from "../support/qdfs-server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -50,7 +50,7 @@ async function measureMove(root: string, count: number) {
   Bun.spawnSync(["sync"]);
   await using server = await launch(root);
   const saidAtMs = async (words: string) => {
-    while (!server.said().includes(words)) await Promise.race([Bun.sleep(5), server.ready.then(() => Bun.sleep(5))]);
+    while (!server.log().includes(words)) await Promise.race([Bun.sleep(5), server.ready.then(() => Bun.sleep(5))]);
     return performance.now();
   };
   const [beganMs, surveyedMs, endedMs] = [

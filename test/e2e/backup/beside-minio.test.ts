@@ -20,8 +20,8 @@ import {
   WITH_POLICY,
 } from "../../host/minio/rights/decisions.ts";
 import { Generator } from "../../host/minio/rights/generate.ts";
-import { launch, ROOT_KEY } from "../../host/minio/server.ts";
 import { builtBinary } from "../../support/harness.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { ROOT_KEY as OTHER_ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { BUCKETS, RandomHistory } from "./random-history.ts";

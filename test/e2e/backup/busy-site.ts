@@ -7,8 +7,8 @@ import { pipeline } from "node:stream/promises";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ok } from "../../host/minio/answers.ts";
-import { launch, ROOT_KEY } from "../../host/minio/server.ts";
 import { builtBinary } from "../../support/harness.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 
 /** A run looks for the lists of interrupted runs after it has chosen its moment, and before it reads any file. */
 export const BEFORE_READING = /^GET \S*prefix=store%2Flists%2F/;

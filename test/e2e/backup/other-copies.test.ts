@@ -4,9 +4,9 @@ import { connect } from "../../../src/client/connect.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ok } from "../../host/minio/answers.ts";
-import { launch, ROOT_KEY } from "../../host/minio/server.ts";
 import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 

@@ -1,9 +1,9 @@
 /** An S3 client that keeps its own record of what the cluster has acknowledged, and compares the cluster with it. */
 import { expect } from "bun:test";
 import { createHash } from "node:crypto";
-import aws4 from "aws4";
 import { MIB } from "../../../src/core/limits.ts";
 import { bytesOf } from "../../support/harness.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import type { Host, Site } from "./site.ts";
 
 const REQUEST_MS = 60_000;
@@ -114,9 +114,8 @@ export class CheckingClient {
   /** Sends a signed request, and repeats it after a server error. The status is 0 if nothing answered. */
   async request({ machine }: Host, method: string, path: string, { body, headers = {}, key = this.site.rootKey } = {}) {
     const md5 = body === undefined ? {} : { "content-md5": createHash("md5").update(body).digest("base64") };
-    const unsigned = { ...headers, ...md5, "content-type": "text/plain", "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD" };
-    const request = { service: "s3", region: "us-east-1", host: new URL(machine.s3).host, method, path, headers: unsigned };
-    const signed = aws4.sign(request, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey }).headers;
+    const unsigned = { ...headers, ...md5, "content-type": "text/plain" };
+    const signed = new S3Caller({ endpoint: machine.s3 }).as(key).sign(method, path, { headers: unsigned });
     for (let attempt = 1; ; attempt += 1) {
       const answer = await fetch(machine.s3 + path, { method, body, headers: signed, signal: AbortSignal.timeout(REQUEST_MS) })
         .then(async (got) => ({ status: got.status, headers: got.headers, body: Buffer.from(await got.arrayBuffer()) }))

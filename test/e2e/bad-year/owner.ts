@@ -1,7 +1,7 @@
 /** The owner of a single server. It uses only S3, and reports the answers in a form that can be compared between stores. */
-import aws4 from "aws4";
 import { MIB } from "../../../src/core/limits.ts";
 import { bytesOf } from "../../support/harness.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { statusOf } from "../machine-objects.ts";
 import { ROOT_KEY } from "../machines.ts";
 import { EXPIRY } from "./checking-client.ts";
@@ -14,7 +14,6 @@ const VERSIONS_PER_VISIT = 12;
 const VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
 const LOCK_FOR_A_DAY = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>
   <Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>`;
-const CREDENTIALS = { accessKeyId: ROOT_KEY.accessKey, secretAccessKey: ROOT_KEY.secretKey };
 
 export class Owner {
   /** Every put that was tried. One that was not acknowledged may be absent, but must not have other content. */
@@ -95,19 +94,20 @@ export class Owner {
     };
   }
 
+  get #caller(): S3Caller {
+    return new S3Caller({ endpoint: this.server.host.machine.s3, ...ROOT_KEY });
+  }
+
   /** Follows a link for five minutes that was signed `ageMs` ago. */
   #followLink(ageMs: number): Promise<number> {
-    const { host, origin } = new URL(this.server.host.machine.s3);
     const path = `/data/probe?X-Amz-Expires=300&X-Amz-Date=${amzDate(this.server.nowMs() - ageMs)}`;
-    return statusOf(origin + aws4.sign({ service: "s3", region: "us-east-1", host, path, signQuery: true }, CREDENTIALS).path);
+    return statusOf(this.#caller.presign("GET", path));
   }
 
   async #sessionEndMs(): Promise<number> {
-    const { host, origin } = new URL(this.server.host.machine.s3);
     const body = "Action=AssumeRole&Version=2011-06-15&DurationSeconds=3600";
-    const unsigned = { "X-Amz-Date": amzDate(this.server.nowMs()), "Content-Type": "application/x-www-form-urlencoded" };
-    const { headers } = aws4.sign({ service: "sts", region: "us-east-1", host, body, headers: unsigned }, CREDENTIALS);
-    const answer = await (await fetch(origin, { method: "POST", body, headers, keepalive: false })).text();
+    const headers = { "X-Amz-Date": amzDate(this.server.nowMs()), "Content-Type": "application/x-www-form-urlencoded" };
+    const answer = await (await this.#caller.send("POST", "/", { service: "sts", body, headers, keepalive: false })).text();
     return Date.parse(/<Expiration>(.*?)</.exec(answer)?.[1]);
   }
 }

@@ -1,7 +1,8 @@
 /** Containers often run as a user with neither HOME nor an entry in /etc/passwd. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -11,17 +12,9 @@ if (!canRun) process.stderr.write("\n*** SKIPPED: cannot create user namespaces 
 
 test.if(canRun && LONG)("a server starts for a user without a home directory", async () => {
   using dir = scratch();
-  await using server = Bun.spawn(
-    [...AS_STRANGER, builtBinary(), "server", "data", "--port=0", "--address=127.0.0.1:0", "--json"],
-    {
-      cwd: dir.path,
-      env: { PATH: process.env.PATH, XDG_CACHE_HOME: dir.path },
-    },
-  );
-  const lines: unknown[] = [];
-  await readLines(server.stdout, (line) => {
-    lines.push(JSON.parse(line));
-    server.kill();
-  });
-  expect(lines).toMatchObject([{ event: "ready" }]);
+  const command = [...AS_STRANGER, builtBinary(), "server", "data", "--port=0", "--address=127.0.0.1:0", "--json"];
+  const server = spawnServer(command, { cwd: dir.path, env: { PATH: process.env.PATH, XDG_CACHE_HOME: dir.path } });
+  await server.ready;
+  await server[Symbol.asyncDispose]();
+  expect(server.rows).toMatchObject([{ event: "ready" }]);
 });

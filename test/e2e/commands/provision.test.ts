@@ -2,15 +2,15 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sign } from "aws4";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
-import { launch } from "../../host/minio/server.ts";
 import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { launch } from "../../support/qdfs-server.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -26,9 +26,7 @@ write = ["photos"]
 `;
 
 async function statusOf(endpoint: string, key: typeof ANNA | undefined, method: string, path: string): Promise<number> {
-  const request = { service: "s3", region: "us-east-1", method, host: new URL(endpoint).host, path };
-  const headers = key && sign(request, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey }).headers;
-  const answer = await fetch(endpoint + path, { method, headers, keepalive: false });
+  const answer = await new S3Caller({ endpoint }).as(key).send(method, path, { signsBody: true, keepalive: false });
   await answer.arrayBuffer();
   return answer.status;
 }
@@ -59,7 +57,7 @@ test("a server is ready only with its file applied, and the command previews, ap
   await using server = await launch(data, [], builtBinary(), { ...SECRETS, QDFS_PROVISION: path });
   const { supernode } = await server.ready;
   await expectRightsOfAnna(server.endpoint);
-  expect(server.said()).not.toContain(ANNA.secretKey);
+  expect(server.log()).not.toContain(ANNA.secretKey);
 
   const env = { ...SECRETS, HOME: dir.path, QDFS_SUPERNODE: supernode, QDFS_PROVISION: path };
   const run = async (...words: string[]) => {

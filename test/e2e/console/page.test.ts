@@ -7,12 +7,12 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { serveSharedPage } from "../../../src/frontends/console/serve.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../../frontends/console/browser.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -241,10 +241,8 @@ describe.if(BROWSER !== undefined)("the page", () => {
       expect(head.status).toBe(200);
 
       const env = { ...secure.env, QDFS_SUPERNODE: token };
-      const command = Bun.spawn([builtBinary(), "console", "--json"], { env, stdout: "pipe", stderr: "ignore" });
-      endWithThisProcess(command);
-      const { value } = await command.stdout.getReader().read();
-      const { link }: { readonly link: string } = JSON.parse(new TextDecoder().decode(value));
+      const command = spawnServer<{ link: string }>([builtBinary(), "console", "--json"], { env });
+      const { link } = await command.ready;
       const { host, search } = new URL(link);
       expect((await fetch(`http://${host}/api/status`)).status).toBe(401);
 
@@ -267,7 +265,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await page.getByText("anna is a reader, and may not do this").waitFor();
       await secure.ok(["token", "revoke", "anna"]);
       await page.getByText("this cluster does not know the key").first().waitFor();
-      command.kill();
+      command.child.kill();
       expect(await command.exited).toBe(0);
     },
   );

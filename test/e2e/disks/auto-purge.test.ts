@@ -22,7 +22,7 @@ test.if(LONG)("a new server stores the setting without raising the store level, 
     await server.s3.putObject({ Bucket, Key: "key", Body: "text" });
     const { autoPurge, storeLevel } = await server.json("status");
     expect(storeLevel).toBeLessThanOrEqual(2);
-    return { autoPurge, saysSo: server.said().includes(OFF) };
+    return { autoPurge, saysSo: server.log().includes(OFF) };
   };
   const [on, off] = [true, false].map((autoPurge) => ({ autoPurge, saysSo: false }));
   expect(await started()).toEqual({ autoPurge: true, saysSo: true });

@@ -1,10 +1,10 @@
 /** Servers whose wall clocks are wrong by years. The clocks of TLS are wrong, too (wrong-clock.c). */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { sign } from "aws4";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { WrongClock } from "../wrong-clock.ts";
@@ -55,9 +55,7 @@ const DAY_MS = 86_400_000;
 
 /** Sends an S3 request that is dated by the right time. */
 function request({ s3 }: TestMachine, method: string, path: string, headers = {}, body = ""): Promise<Response> {
-  const key = { accessKeyId: ROOT_KEY.accessKey, secretAccessKey: ROOT_KEY.secretKey };
-  const signed = sign({ service: "s3", region: "us-east-1", host: new URL(s3).host, method, path, headers, body }, key);
-  return fetch(s3 + path, { method, headers: signed.headers, body: body || null, keepalive: false });
+  return new S3Caller({ endpoint: s3, ...ROOT_KEY }).send(method, path, { headers, body, signsBody: true, keepalive: false });
 }
 
 async function createLockedBucket(machine: TestMachine): Promise<void> {
@@ -168,20 +166,13 @@ test.if(WITH_MACHINES && compiler !== null)("links and sessions follow a clock t
   await machine.ok(["put", "-", "/data/file"], { stdin: "x" });
   clock.set(0);
   const form = { "content-type": "application/x-www-form-urlencoded" };
-  const to = { region: "us-east-1", host: new URL(machine.s3).host };
-  const key = { accessKeyId: ROOT_KEY.accessKey, secretAccessKey: ROOT_KEY.secretKey };
+  const s3 = new S3Caller({ endpoint: machine.s3, ...ROOT_KEY });
   const body = "Action=AssumeRole&Version=2011-06-15&DurationSeconds=3600";
-  const { headers } = sign({ ...to, service: "sts", method: "POST", path: "/", headers: form, body }, key);
-  const answer = await (await fetch(machine.s3, { method: "POST", headers, body })).text();
+  const answer = await (await s3.send("POST", "/", { service: "sts", headers: form, body })).text();
   const field = (name: string): string => new RegExp(`<${name}>(.*?)<`).exec(answer)?.[1] ?? answer;
   expect((Date.parse(field("Expiration")) - Date.now()) / 3_600_000).toBeCloseTo(1, 0);
-  const session = {
-    accessKeyId: field("AccessKeyId"),
-    secretAccessKey: field("SecretAccessKey"),
-    sessionToken: field("SessionToken"),
-  };
-  const { path } = sign({ ...to, service: "s3", path: "/data/file?X-Amz-Expires=600", signQuery: true }, session);
-  expect(await (await fetch(machine.s3 + path)).text()).toBe("x");
+  const session = { accessKey: field("AccessKeyId"), secretKey: field("SecretAccessKey"), token: field("SessionToken") };
+  expect(await (await fetch(s3.as(session).presign("GET", "/data/file?X-Amz-Expires=600"))).text()).toBe("x");
 });
 
 test.if(WITH_MACHINES && compiler !== null)(

@@ -10,8 +10,9 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 import { freePorts } from "../typed.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -25,23 +26,12 @@ type Key = typeof FIRST;
 type Line = Ready & S3Access & { supernode: string; processes: Ready[]; s3: S3Access; console: string };
 
 async function start(home: string, args: readonly string[], env: Record<string, string> = {}) {
-  const child = Bun.spawn([builtBinary(), ...args, "--json"], { env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
-  endWithThisProcess(child);
-  const first = Promise.withResolvers<Line>();
   let said = "";
-  const out = readLines(child.stdout, (line) => {
+  const onLine = (line: string) => {
     said += line;
-    first.resolve(JSON.parse(line));
-  });
-  const err = readLines(child.stderr, (line) => {
-    said += line;
-  });
-  void Promise.all([out, err]).then(() => first.reject(new Error(said)));
-  const stop = async () => {
-    child.kill("SIGTERM");
-    await child.exited;
   };
-  return { ...(await first.promise), said: () => said, [Symbol.asyncDispose]: stop };
+  const server = spawnServer<Line>([builtBinary(), ...args, "--json"], { env: { HOME: home, ...env }, onLine });
+  return { ...(await server.ready), said: () => said, [Symbol.asyncDispose]: server[Symbol.asyncDispose] };
 }
 
 const up = (dir: string, flags: readonly string[], env = {}) =>

@@ -4,8 +4,9 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from "node:path";
 import { SALVAGE_RUNBOOK } from "../../../src/core/cluster/map/salvage.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 const FILES = 40;
 const ROOT = { accessKeyId: "root-user", secretAccessKey: "root-password" };
@@ -23,13 +24,7 @@ function freePort(): number {
 }
 
 function spawn(home: string, args: readonly string[], env: Record<string, string>) {
-  const child = Bun.spawn([builtBinary(), ...args], { cwd: home, env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
-  endWithThisProcess(child);
-  const stop = async (): Promise<void> => {
-    child.kill("SIGTERM");
-    await child.exited;
-  };
-  return { child, [Symbol.asyncDispose]: stop };
+  return spawnServer<Event>([builtBinary(), ...args], { cwd: home, env: { HOME: home, ...env } });
 }
 
 /** Resolves when the server has printed how to reach it. */
@@ -37,20 +32,16 @@ async function startServer(home: string, flags: readonly string[]) {
   const address = `127.0.0.1:${freePort()}`;
   const args = ["server", ...flags, "--address", address, "--port", "0", "--no-console", "--gateways", "1", "--json"];
   const server = spawn(home, args, { MINIO_ROOT_USER: ROOT.accessKeyId, MINIO_ROOT_PASSWORD: ROOT.secretAccessKey });
-  const events: Event[] = [];
-  const log = server.child.stderr.text();
-  void readLines(server.child.stdout, (line) => events.push(JSON.parse(line)));
-  await until(() => events.length > 0 || server.child.exitCode !== null, "the server reports");
-  if (events[0] === undefined) throw new Error(await log);
-  const env = { QDFS_SUPERNODE: events[0].supernode };
+  const env = { QDFS_SUPERNODE: (await server.ready).supernode };
   const run = async (...words: string[]) => {
-    const { child } = spawn(home, words, env);
+    const child = Bun.spawn([builtBinary(), ...words], { cwd: home, env: { HOME: home, ...env }, stderr: "pipe" });
+    endWithThisProcess(child);
     const [stdout, stderr, exit] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
     return { stdout, stderr, exit };
   };
   const endpoint = `http://${address}`;
   const get = (name: string, key: typeof ROOT) => fetch(Bun.S3Client.presign(name, { ...key, endpoint, bucket: "photos" }));
-  return { ...server, events, env, endpoint, run, get };
+  return { ...server, env, endpoint, run, get };
 }
 
 /** Leaves a stopped store of which only dn-1 is left. Returns the names of that DataNode's files. */
@@ -112,8 +103,8 @@ test.if(LONG)(
     await using server = await startServer(home.path, ["data", "--nodes", "1"]);
     await using late = new AsyncDisposableStack();
     for (const name of LOST) late.use(spawn(home.path, ["datanode", "--data", name, "--port", "0"], server.env));
-    await until(() => server.events.length > 1, "S3 opens");
-    expect(server.events.map(({ event }) => event)).toEqual(["waiting", "ready"]);
+    await until(() => server.rows.length > 1, "S3 opens");
+    expect(server.rows.map(({ event }) => event)).toEqual(["waiting", "ready"]);
     await until(async () => (await server.get("0", USER)).ok, "the user can read again");
   },
   PATIENCE_MS,

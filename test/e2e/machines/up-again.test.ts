@@ -2,22 +2,21 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
 /** Starts the cluster, stops it as soon as it serves, and returns all that it has said. */
 async function startOnce(home: string, flags: readonly string[], env = {}): Promise<string> {
   const args = ["up", "--host", "127.0.0.1", "--port", "0", "--data", join(home, "data"), ...flags];
-  const child = Bun.spawn([builtBinary(), ...args], { env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
-  endWithThisProcess(child);
   const lines: string[] = [];
   const onLine = (line: string) => {
     lines.push(line);
-    if (line.startsWith("A cluster of")) child.kill("SIGTERM");
+    if (line.startsWith("A cluster of")) server.child.kill("SIGTERM");
   };
-  await Promise.all([readLines(child.stdout, onLine), readLines(child.stderr, onLine), child.exited]);
+  const server = spawnServer([builtBinary(), ...args], { env: { HOME: home, ...env }, onLine });
+  await server.exited;
   return lines.join("\n");
 }
 

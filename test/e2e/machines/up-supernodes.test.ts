@@ -3,24 +3,18 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(4 * PATIENCE_MS);
 
 async function up(home: string, ...flags: string[]) {
   const args = [builtBinary(), "up", "--port", "0", "--nodes", "1", "--data", join(home, "data"), "--json", ...flags];
-  const child = Bun.spawn(args, { env: { HOME: home }, stdout: "pipe", stderr: "pipe" });
-  endWithThisProcess(child);
-  const said: string[] = [];
-  const errors = readLines(child.stderr, (line) => said.push(line));
-  const ready = await new Promise((resolve, reject) => {
-    void readLines(child.stdout, (line) => resolve(JSON.parse(line)));
-    void errors.then(() => reject(new Error(said.join("\n"))));
-  });
+  const server = spawnServer(args, { env: { HOME: home } });
+  const ready = await server.ready;
   const env = { HOME: home, QDFS_SUPERNODE: ready.supernode };
   const run = (...words: string[]) => runCommand(builtBinary(), words, { env, stdin: "content" });
   const json = async (...words: string[]) => {
@@ -30,12 +24,11 @@ async function up(home: string, ...flags: string[]) {
   };
   const supernodes = ready.processes.filter(({ role }) => role === "supernode");
   return {
-    said,
+    ...server,
     run,
     json,
     names: supernodes.map(({ id }) => id),
     kill: (name: string) => process.kill(supernodes.find(({ id }) => id === name).pid, "SIGKILL"),
-    [Symbol.asyncDispose]: () => child.kill("SIGTERM") ?? child.exited,
   };
 }
 
@@ -62,7 +55,7 @@ test.if(LONG)("a secure, encrypted cluster grows to three SuperNodes, loses its 
   }
   await using again = await up(dir.path, ...flags, "--supernodes", "3");
   expect(again.names).toEqual(["sn-2", "sn-3", "sn-4"]);
-  expect(again.said.join("\n")).toContain("is a member no more");
+  expect(again.log()).toContain("is a member no more");
   const verified = await again.run("audit", "verify");
   expect([verified.exit, verified.stdout.toString().match(/^\w+-\d/gm)]).toEqual([Exit.DONE, ["sn-2", "sn-3", "sn-4", "dn-1"]]);
 });

@@ -70,10 +70,10 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
 
   test("sessions, health checks and the web console work", async () => {
     const text = await (await server.send("POST", "/", "Action=AssumeRole")).text();
-    const [accessKeyId, secretAccessKey, sessionToken] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(
+    const [accessKey, secretKey, token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(
       (name) => text.match(`<${name}>(.*?)<`)[1],
     );
-    const session = { accessKeyId, secretAccessKey, sessionToken };
+    const session = { accessKey, secretKey, token };
     expect(await distinct(() => statusOf("GET", "/data/a", undefined, session))).toEqual([200]);
     const health = (route) => async () => (await fetch(`${server.endpoint}/minio/health/${route}`, { keepalive: false })).status;
     expect([await distinct(health("cluster")), await distinct(health("cluster?maintenance=true"))]).toEqual([[200], [412]]);
@@ -110,7 +110,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
       return String(stdout);
     };
     const { accessKey, secretKey } = JSON.parse(await run("key create --name app --json"));
-    const read = () => statusOf("GET", "/data/a", undefined, { accessKeyId: accessKey, secretAccessKey: secretKey });
+    const read = () => statusOf("GET", "/data/a", undefined, { accessKey, secretKey });
     expect(await distinct(read)).toEqual([200]);
     await run("token revoke app");
     expect(await distinct(read)).toEqual([403]);
@@ -133,7 +133,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
   test("a gateway that dies is restarted, and its requests stay counted", async () => {
     const before = await metric(HEADS);
     for (const pid of server.gateways()) process.kill(pid, "SIGKILL");
-    await until(() => server.said.filter((line) => line.includes("is running again")).length === 2, "two restarts");
+    await until(() => server.log().match(/is running again/g)?.length === 2, "two restarts");
     expect(await distinct(() => statusOf("HEAD", "/data/a"))).toEqual([200]);
     const after = await Promise.all([HEADS, "qdfs_s3_gateways", "qdfs_s3_gateway_restarts_total"].map(metric));
     expect(after).toEqual([before + MANY, 3, 2]);
@@ -188,7 +188,7 @@ test.if(IS_LINUX && LONG)("all gateways of a secure cluster get its keys and a r
   // Restarted gateways need neither the file nor the variables. Without --host, MinIO's key is an alias that is stored nowhere.
   writeFileSync(file, "damaged");
   for (const pid of up.gateways()) process.kill(pid, "SIGKILL");
-  await until(() => up.said.filter((line) => line.includes("is running again")).length === 2, "two restarts");
+  await until(() => up.log().match(/is running again/g)?.length === 2, "two restarts");
   expect(await distinct(served)).toEqual([second]);
   expect(await distinct(async () => (await up.send("PUT", "/data/a", "1")).status)).toEqual([200]);
 });
@@ -197,7 +197,12 @@ test.if(IS_LINUX && LONG)("all gateways finish their uploads before the server s
   using dir = scratch();
   await using server = await start(dir.path, ["server", "--address", "127.0.0.1:0", "--bucket", "data"]);
   const pids = server.gateways();
-  const bucket = new Bun.S3Client({ ...KEY, endpoint: server.endpoint, bucket: "data" });
+  const bucket = new Bun.S3Client({
+    accessKeyId: KEY.accessKey,
+    secretAccessKey: KEY.secretKey,
+    endpoint: server.endpoint,
+    bucket: "data",
+  });
   const { hostname, port, host } = new URL(server.endpoint);
   const uploads = await many(async (index) => {
     const { pathname, search } = new URL(bucket.presign(`o${index}`, { method: "PUT" }));
@@ -218,7 +223,7 @@ test.if(IS_LINUX && LONG)("all gateways finish their uploads before the server s
   expect(await server.child.exited).toBe(0);
   expect(uploads.filter(({ heard }) => heard.includes("200 OK"))).toHaveLength(MANY);
   expect(pids.filter(isRunning)).toEqual([]);
-  expect(server.said.filter((line) => line.includes("gateway-"))).toEqual([]);
+  expect(server.log()).not.toContain("gateway-");
 });
 
 test.if(IS_LINUX && LONG)(
@@ -232,7 +237,7 @@ test.if(IS_LINUX && LONG)(
     writeFileSync(binary, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
     const [hanging, healthy] = server.gateways();
     process.kill(hanging, "SIGSTOP");
-    await until(() => server.said.some((line) => line.includes("is running again")), "the restart");
+    await until(() => server.log().includes("is running again"), "the restart");
     expect([hanging, healthy].map(isRunning)).toEqual([false, true]);
     expect(await distinct(async () => (await server.send("PUT", "/data/a", "x".repeat(300_000))).status)).toEqual([200]);
   },

@@ -1,9 +1,9 @@
 /** `qdfs import --preserve` from a real MinIO into a secure cluster, where the policy needs an S3 key as its author. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { sign } from "aws4";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { fails, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -12,9 +12,7 @@ test.if(LONG)("an import from MinIO keeps times, version IDs, the policy and the
   using dir = scratch();
   await using minio = await startMinio(dir.path);
   const send = async (method: string, path: string, body?: string) => {
-    const request = { service: "s3", region: "us-east-1", method, host: new URL(minio.endpoint).host, path, body };
-    const { headers } = sign(request, { accessKeyId: minio.accessKey, secretAccessKey: minio.secretKey });
-    const answer = await fetch(`${minio.endpoint}${path}`, { method, headers, body });
+    const answer = await new S3Caller(minio).send(method, path, { body, signsBody: true });
     expect([path, answer.ok]).toEqual([path, true]);
     return answer;
   };

@@ -14,8 +14,9 @@ import { storedVersions } from "../../../src/frontends/buckets/versions.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
-import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../../support/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -59,21 +60,8 @@ async function openSite(outer: AsyncDisposableStack, data: string, { port = 0, f
     const [exit, ...said] = await Promise.all([child.exited, child.stdout.text(), child.stderr.text()]);
     return { exit, said: said.join("") };
   };
-  const server = spawn(
-    "server",
-    data,
-    "--address",
-    `127.0.0.1:${port}`,
-    "--port=0",
-    "--gateways=1",
-    "--no-console",
-    "--json",
-    ...flags,
-  );
-  const ready = await new Promise((resolve, reject) => {
-    void readLines(server.stdout, (line) => line.includes('"supernode"') && resolve(JSON.parse(line)));
-    void server.stderr.text().then((said) => reject(new Error(said)));
-  });
+  const usual = ["--address", `127.0.0.1:${port}`, "--port=0", "--gateways=1", "--no-console", "--json"];
+  const ready = await stack.use(spawnServer([builtBinary(), "server", data, ...usual, ...flags], { env })).ready;
   env.QDFS_SUPERNODE = ready.supernode;
   const client = stack.adopt(await connect({ addresses: [ready.supernode], cacheDir: null }), (opened) => opened.close());
   const mirrors = new Mirrors(client, realRuntime("quiet"));

@@ -17,14 +17,14 @@ import { connect } from "../../../src/client/connect.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { Mirrors } from "../../../src/frontends/buckets/mirrors.ts";
 import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
-import { builtBinary, fails, PATIENCE_MS, readLines, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, fails, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { FOURTH_RELEASE, releaseOf, THIRD_RELEASE } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -88,14 +88,8 @@ function s3Of(stack: AsyncDisposableStack, endpoint: string, { accessKey, secret
 const keysOf = ({ accessKey, secretKey }) => ({ AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey });
 
 function spawn(stack: AsyncDisposableStack, args: readonly string[], env) {
-  const child = Bun.spawn([builtBinary(), ...args], {
-    env,
-    stdout: "pipe",
-    stderr: process.env.QDFS_DEBUG ? "inherit" : "ignore",
-  });
-  endWithThisProcess(child);
-  stack.defer(async () => void (await [child.kill("SIGTERM"), child.exited][1]));
-  return child;
+  const onLine = (line: string) => process.env.QDFS_DEBUG && process.stderr.write(`${line}\n`);
+  return stack.use(spawnServer([builtBinary(), ...args], { env, onLine }));
 }
 
 for (const [name, startSource] of Object.entries(SOURCES))
@@ -109,7 +103,7 @@ for (const [name, startSource] of Object.entries(SOURCES))
     const copy = stack.use(await startCluster({ superFlags: ["--secure"] }));
     const env = keysOf(source.reader);
     const start = () =>
-      spawn(stack, ["mirror", link.endpoint, "--every", "1s", "--max-delete", "100", "-q"], { ...copy.env, ...env });
+      spawn(stack, ["mirror", link.endpoint, "--every", "1s", "--max-delete", "100", "-q"], { ...copy.env, ...env }).child;
     const client = await connect({ addresses: [copy.address], cacheDir: null });
     stack.defer(() => client.close());
     const mirrors = new Mirrors(client, realRuntime("quiet"));
@@ -200,7 +194,7 @@ test.if(LONG)(
     const env = { PATH: process.env.PATH, HOME: dir, ...keysOf(source.reader) };
     const flags = ["--address", "127.0.0.1:0", "--port", "0", "--no-console", "--mirror", source.endpoint, "--json"];
     const server = spawn(stack, ["server", join(dir, "data"), ...flags], env);
-    const ready = await new Promise((resolve) => void readLines(server.stdout, (line) => resolve(JSON.parse(line))));
+    const ready = await server.ready;
     const at = { env: { ...env, QDFS_SUPERNODE: ready.supernode } };
     const { cluster } = source;
     const isIn = (state: string) => async () =>
@@ -216,8 +210,8 @@ test.if(LONG)(
     await fails(cluster, 2, ["mirror", `${source.endpoint}/photos`], { env: keysOf(source.reader) });
     await fails(cluster, 4, ["mirror", "accept", "photos"], at);
 
-    server.kill("SIGSTOP");
-    await cluster.ok(["rm", "-r", "/photos/"]).finally(() => server.kill("SIGCONT"));
+    server.child.kill("SIGSTOP");
+    await cluster.ok(["rm", "-r", "/photos/"]).finally(() => server.child.kill("SIGCONT"));
     await until(isIn("stopped"), "the mirror has stopped");
     const doctor = await cluster.run(["doctor"], at);
     expect([doctor.exit, doctor.stdout.toString()]).toEqual([11, expect.stringContaining("qdfs mirror accept photos")]);
@@ -227,7 +221,7 @@ test.if(LONG)(
     await write();
     expect(await textOf(cluster, "/photos/1", at)).toBe("new");
     expect((await cluster.rows(["mirror", "status"], at)).filter(({ state }) => state !== "cannot begin")).toEqual([]);
-    server.kill("SIGTERM");
+    server.child.kill("SIGTERM");
     expect(await server.exited).toBe(0);
   },
 );

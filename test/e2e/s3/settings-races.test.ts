@@ -74,7 +74,7 @@ describe.if(LONG && process.platform === "linux")("a change that was answered ap
     await using server = await start(dir.path, SERVER);
     const env = { HOME: dir.path, QDFS_SUPERNODE: server.supernode };
     await using old = await S3Gateway.start({ binary: releaseOf(FIFTH_RELEASE.commit), env });
-    await race(server.send, senderOf(old.as({ accessKey: KEY.accessKeyId, secretKey: KEY.secretAccessKey })), 2);
+    await race(server.send, senderOf(old.as(KEY)), 2);
   });
 
   test("with a DataNode of an old release", async () => {

@@ -13,7 +13,6 @@ import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { Want } from "../../../src/core/wire/messages.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
@@ -21,6 +20,7 @@ import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf
 import { Intruder, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -204,18 +204,10 @@ test.if(LONG)("the list of processes shows no token of a cluster that `qdfs up` 
   using files = scratch();
   const env = { HOME: files.path, PATH: process.env.PATH ?? "" };
   const args = ["up", "--secure", "--temp", "--no-s3", "--port", "0", "--json"];
-  const up = Bun.spawn([builtBinary(), ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
-  endWithThisProcess(up);
-  let said = "";
-  for await (const piece of up.stdout.pipeThrough(new TextDecoderStream())) {
-    said += piece;
-    if (said.includes("\n")) break;
-  }
-  const { supernode, processes }: { supernode: string; processes: readonly { readonly pid: number }[] } = JSON.parse(said);
+  await using up = spawnServer<{ supernode: string; processes: { pid: number }[] }>([builtBinary(), ...args], { env });
+  const { supernode, processes } = await up.ready;
   const pids = processes.map(({ pid }) => pid).join(",");
   const shown = Bun.spawnSync(["ps", "-ww", "-o", "args=", "-p", pids]).stdout.toString();
-  up.kill("SIGTERM");
-  await up.exited;
   expect(supernode).toStartWith("qdfs1-");
   expect(shown.match(/ datanode /g)).toHaveLength(3);
   expect(shown).not.toContain("qdfs1-");
@@ -227,15 +219,12 @@ test.if(process.platform === "linux")("the first start prints the commands for a
   const env = { HOME: files.path, PATH: process.env.PATH ?? "", NO_COLOR: "1" };
   const dir = (name: string) => join(files.path, name);
   const args = ["--host", "127.0.0.2", "--port", "0", "--secure", "--data", dir("super")];
-  const superNode = Bun.spawn([builtBinary(), "supernode", ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
-  endWithThisProcess(superNode);
+  const superNode = spawnServer<string>([builtBinary(), "supernode", ...args], { env });
   const nodes: ServerProcess[] = [];
   try {
-    let said = "";
-    for await (const piece of superNode.stdout.pipeThrough(new TextDecoderStream())) {
-      said += piece;
-      if (said.includes("Keep it elsewhere")) break; // the last line
-    }
+    await superNode.ready;
+    await until(() => superNode.rows.some((line) => line.includes("Keep it elsewhere")), "the last line is printed");
+    const said = superNode.rows.join("\n");
     const [, token = ""] = /^ {2}qdfs login (\S+)$/m.exec(said) ?? [];
     const [, toJoin = ""] = /^ {2}qdfs datanode (.+)$/m.exec(said) ?? [];
     for (const host of ["127.0.0.2", "127.0.0.3", "127.0.0.4"]) {
@@ -249,7 +238,7 @@ test.if(process.platform === "linux")("the first start prints the commands for a
     expect((await qdfs("put", "-", "/a", "--wait", "1m")).exit).toBe(Exit.DONE);
     expect((await qdfs("nodes")).stdout.toString()).toMatch(/127\.0\.0\.2:.*127\.0\.0\.3:.*127\.0\.0\.4:/s);
   } finally {
-    superNode.kill("SIGKILL");
+    superNode.child.kill("SIGKILL");
     await Promise.all([superNode.exited, ...nodes.map((node) => node.stop())]);
   }
 });

@@ -3,11 +3,11 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { statusOf } from "../../host/minio/requests.ts";
-import { launch } from "../../host/minio/server.ts";
 import { policyOf, statement } from "../../host/minio/writer.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();

@@ -2,16 +2,16 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { groupIds, has, OVERAGE, textOf } from "../../frontends/iam/oidc/policies.ts";
 import { TestProvider } from "../../frontends/iam/oidc/test-provider.ts";
 import { assume, tryKey } from "../../frontends/iam/oidc/web-identity.ts";
-import { launch } from "../../host/minio/server.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { FIFTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
+import { launch } from "../../support/qdfs-server.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 setDefaultTimeout(600_000);
@@ -23,12 +23,10 @@ async function start(...args: Parameters<typeof launch>) {
   const run = (binary: string, ...words: string[]) => Bun.$`${binary} ${words}`.env(env).quiet();
   const addGateway = async (binary: string, variables = {}) => {
     const port = await freePort();
-    const child = Bun.spawn([binary, "s3", "--port", `${port}`, "--gateways", "1"], {
+    const { child, ready } = spawnServer([binary, "s3", "--port", `${port}`, "--gateways", "1"], {
       env: { ...env, ...variables },
-      stderr: "ignore",
     });
-    endWithThisProcess(child);
-    await child.stdout.getReader().read();
+    await ready;
     return { endpoint: `http://127.0.0.1:${port}`, [Symbol.dispose]: () => child.kill() };
   };
   return { ...server, run, addGateway };
@@ -75,7 +73,7 @@ test.if(LONG)("all processes of a port accept sessions until they are revoked, a
   await using server = await start(root, [], builtBinary(), variables);
   expect(await results(server.endpoint, sessions)).toEqual(["ok", "InvalidToken"]);
   expect((await assume(server.endpoint, remote.token())).outcome).toMatch(/^IDPCommunicationError.*certificate/);
-  expect(server.said()).toContain("an OpenID Connect provider failed");
+  expect(server.log()).toContain("an OpenID Connect provider failed");
   expect(await server.run(builtBinary(), "doctor").nothrow().text()).toContain("The provider oidc cannot be used");
 });
 

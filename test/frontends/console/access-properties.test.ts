@@ -1,6 +1,5 @@
 /** What the console says about access after random policies and actions, compared with the answers to real S3 requests. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { sign } from "aws4";
 import fc from "fast-check";
 import { ABILITIES, type Ability, exceedsReading, NO_REACH, type Reach, reachIn } from "../../../src/core/views/reach.ts";
 import type { GranteeAccess, ReachRow } from "../../../src/frontends/console/models/grant-model.ts";
@@ -9,6 +8,7 @@ import { ALL_TOKENS } from "../../../src/frontends/iam/provider-roles.ts";
 import { accessChanges } from "../../../src/frontends/iam/reach/audience.ts";
 import { publicWrites } from "../../../src/frontends/iam/reach/public.ts";
 import { LONG } from "../../support/long.ts";
+import type { S3Key } from "../../support/s3-caller.ts";
 import { has, lacks, OVERAGE, stored, storedEarlier } from "../iam/oidc/policies.ts";
 import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { assume } from "../iam/oidc/web-identity.ts";
@@ -110,13 +110,12 @@ async function must(...call: Parameters<Visitor["call"]>) {
 }
 
 /** The name of a user, EVERYBODY, or temporary credentials. */
-type Who = string | Record<"accessKeyId" | "secretAccessKey" | "sessionToken", string>;
+type Who = string | S3Key;
 
 async function isAccepted(who: Who, address: string, method: string, path: string): Promise<boolean> {
   const { endpoint } = served.s3.gateway;
-  const request = { host: new URL(endpoint).host, service: "s3", method, path };
-  const key = typeof who === "string" ? { accessKeyId: who, secretAccessKey: secretOf(who) } : who;
-  const signed = who === EVERYBODY ? {} : sign(request, key).headers;
+  const key = typeof who === "string" ? { accessKey: who, secretKey: secretOf(who) } : who;
+  const signed = served.s3.as(who === EVERYBODY ? undefined : key).sign(method, path, { signsBody: true });
   const response = await fetch(endpoint + path, { method, headers: { ...signed, "x-forwarded-for": address } });
   const text = await response.text();
   if (!response.ok) expect(text).toContain("AccessDenied");
@@ -294,7 +293,7 @@ async function credentialsOf({ groups, "org.teams": teams, readsOnly }: Sample<t
   const more = readsOnly ? { Policy: JSON.stringify({ Statement: allow(["GetObject"], ["*"]) }) } : {};
   const session = await assume(served.s3.gateway.endpoint, token, more);
   expect(session.outcome).toBe("sso=alice-id");
-  return { accessKeyId: session.accessKey, secretAccessKey: session.secretKey, sessionToken: session.token };
+  return session;
 }
 
 test.if(LONG).each(SESSION_SCENES)(

@@ -1,6 +1,5 @@
 /** Under random policies, the web console tells a user nothing that the same user's S3 requests cannot find out. */
 import { expect, test } from "bun:test";
-import { sign } from "aws4";
 import { LONG } from "../../support/long.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith } from "./shared-console.ts";
 
@@ -71,7 +70,6 @@ test("a user learns more than through S3 only about the hidden versions of files
   await using served = await SharedConsole.start("open");
   const users = POLICIES.map((statements, index) => userWith(`user-${index}`, ...statements));
   const [files] = await Promise.all([fill(served), served.changeUsers(...users)]);
-  const { endpoint, region } = served.s3.gateway;
   const additions = new Set<string>();
   for (const [index, policy] of POLICIES.entries()) {
     const name = `user-${index}`;
@@ -79,9 +77,7 @@ test("a user learns more than through S3 only about the hidden versions of files
     for (const [folder, inside] of Map.groupBy(files, (file) => file.folder)) {
       const [byS3, byConsole] = [new Set<string>(), new Set<string>()];
       const s3 = async (path: string, method = "GET") => {
-        const options = { service: "s3", region, method, host: new URL(endpoint).host, path };
-        const { headers } = sign(options, { accessKeyId: name, secretAccessKey: secretOf(name) });
-        const answer = await fetch(endpoint + path, { method, headers });
+        const answer = await served.s3.as({ accessKey: name, secretKey: secretOf(name) }).send(method, path, { signsBody: true });
         const text = await answer.text();
         for (const fact of factsIn(text, path)) byS3.add(fact);
         if (text.startsWith("content")) byS3.add(String(text.length));

@@ -1,6 +1,5 @@
 /** Every call of the web console refuses whoever lacks one of its rights, and accepts whoever has exactly those. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { sign } from "aws4";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { CALLS } from "../../../src/frontends/console/calls.ts";
@@ -161,12 +160,10 @@ test("a token for a part of a bucket, which cannot read its settings, can open, 
 test("making a folder public does not extend what an expiring key has allowed", async () => {
   await served.buckets.create("lent", "test");
   const wanted = { name: "brief", role: "writer", prefixes: ["/lent"], untilMs: Date.now() + 3_600_000, policies: true } as const;
-  const { accessKey, secretKey } = await new S3Keys(served.s3.client, served.runtime).create(wanted);
+  const key = await new S3Keys(served.s3.client, served.runtime).create(wanted);
   await Bun.sleep(SETTINGS_KNOWN_MS);
-  const { endpoint, region } = served.s3.gateway;
   const body = JSON.stringify({ Statement: { ...allow(["PutObject"], ["lent/*"]), Principal: "*" } });
-  const put = { service: "s3", region, method: "PUT", host: new URL(endpoint).host, path: "/lent?policy", body };
-  const stored = await fetch(endpoint + put.path, sign(put, { accessKeyId: accessKey, secretAccessKey: secretKey }));
+  const stored = await served.s3.as(key).send("PUT", "/lent?policy", { body, signsBody: true });
   expect(stored.status).toBe(204);
   const root = await served.signIn(ROOT_KEY.accessKey);
   expect((await root.call("POST public", { path: "/lent/a/", public: "on" })).text).toContain("Review and save");

@@ -1,7 +1,6 @@
 /** What programs that were written against Amazon S3 or MinIO rely on. The expected values are those of the S3 API. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { request } from "node:http";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
@@ -293,11 +292,9 @@ describe("large wrong input", () => {
 describe("an upload above a limit", () => {
   /** Sends only the head of a request. Resolves to the error code, or to "continue" if the gateway asks for the body. */
   function answerToHead(method, path, more) {
-    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey, region } = s3.gateway;
-    const own = { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD", "content-length": "1000", ...more };
-    const options = { service: "s3", region, method, host: new URL(endpoint).host, path, headers: own };
-    const headers = { ...sign(options, { accessKeyId, secretAccessKey }).headers, expect: "100-continue" };
-    const sent = request(`${endpoint}${path}`, { method, headers, agent: false });
+    const signed = s3.as(s3.gateway).sign(method, path, { headers: { "content-length": "1000", ...more } });
+    const headers = { ...signed, expect: "100-continue" };
+    const sent = request(`${s3.gateway.endpoint}${path}`, { method, headers, agent: false });
     return new Promise((resolve, reject) => {
       sent.on("error", reject).on("continue", () => resolve("continue"));
       sent.on("response", async (answer) => resolve(/<Code>(\w+)/.exec((await answer.toArray()).join(""))?.[1]));

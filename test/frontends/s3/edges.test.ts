@@ -7,7 +7,6 @@ import { readdirSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { hasPassed } from "../../../src/core/cluster/retention/lifecycle.ts";
@@ -36,11 +35,7 @@ const outcome = async (...request: Parameters<ServedS3["send"]>) => {
 const digest = (name, text) => createHash(name).update(text).digest("base64");
 const crcOf = (text) => Buffer.from(crc32(text).toString(16).padStart(8, "0"), "hex").toString("base64");
 
-function presigned(method, path) {
-  const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey, region } = s3.gateway;
-  const options = { service: "s3", region, method, host: new URL(endpoint).host, path, signQuery: true };
-  return `${endpoint}${sign(options, { accessKeyId, secretAccessKey }).path}`;
-}
+const presigned = (method, path) => s3.as(s3.gateway).presign(method, path);
 
 describe("a request that would mean something else", () => {
   test.each([

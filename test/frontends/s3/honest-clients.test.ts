@@ -3,7 +3,6 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
 import { MIB } from "../../../src/core/limits.ts";
@@ -16,12 +15,11 @@ afterAll(() => s3[Symbol.asyncDispose]());
 await s3.send("PUT", "/photos");
 
 /** Sends the head of a signed request, and waits for the start of the answer. Nothing more is read. */
-async function begin(method: string, more: Record<string, string> = {}, secretAccessKey = s3.gateway.secretKey): Promise<Socket> {
-  const { endpoint, accessKey: accessKeyId, region } = s3.gateway;
-  const { host, hostname, port } = new URL(endpoint);
-  const headers = { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD", ...more };
-  const signed = sign({ service: "s3", region, method, host, path: "/photos/a", headers }, { accessKeyId, secretAccessKey });
-  const lines = Object.entries(signed.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+async function begin(method: string, headers: Record<string, string> = {}, secretKey = s3.gateway.secretKey): Promise<Socket> {
+  const { endpoint, accessKey } = s3.gateway;
+  const { hostname, port } = new URL(endpoint);
+  const signed = s3.as({ accessKey, secretKey }).sign(method, "/photos/a", { headers });
+  const lines = Object.entries(signed).map(([name, value]) => `${name}: ${value}\r\n`);
   const socket = connect({ host: hostname, port: Number(port) }).on("error", () => {});
   socket.write(`${method} /photos/a HTTP/1.1\r\n${lines.join("")}\r\n`);
   await once(socket, "data");

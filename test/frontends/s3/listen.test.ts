@@ -1,10 +1,10 @@
 /** ListenBucketNotification, as `mc watch` and MinIO's libraries use it. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { Listener } from "../../../src/frontends/s3/gateway/listeners.ts";
 import { until } from "../../support/patience.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -25,10 +25,8 @@ afterAll(() => s3[Symbol.asyncDispose]());
 
 /** `lines` grows until `ended` resolves. A null `key` sends no signature. */
 async function listen(path, key = s3.gateway, endpoint = s3.gateway.endpoint) {
-  const options = { service: "s3", region: "us-east-1", host: new URL(endpoint).host, path };
-  const { headers = {} } = key ? sign(options, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey }) : {};
   const abort = new AbortController();
-  const answer = await fetch(`${endpoint}${path}`, { headers, signal: abort.signal });
+  const answer = await new S3Caller({ endpoint }).as(key).send("GET", path, { signsBody: true, signal: abort.signal });
   let text = "";
   const read = async () => {
     for await (const piece of answer.body.pipeThrough(new TextDecoderStream())) text += piece;

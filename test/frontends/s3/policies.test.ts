@@ -1,6 +1,5 @@
 /** Policies, ACLs, websites and temporary credentials, through two gateways of a secure cluster. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
@@ -15,6 +14,7 @@ import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { originOf } from "../../../src/frontends/s3-protocol/source.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { codeFrom } from "../../support/refusal.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
 import { ServedS3 } from "./served.ts";
 
 const runtime = realRuntime("warn");
@@ -53,9 +53,7 @@ afterAll(async () => {
 /** To the second gateway, which learns what the first has changed only from the cluster. */
 function send(key, request, body?, headers = {}, service = "s3") {
   const [method, path] = request.split(" ");
-  const options = { service, region: "us-east-1", method, host: new URL(second.endpoint).host, path, headers, body };
-  const signed = key && sign(options, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey, sessionToken: key.token });
-  return fetch(`${second.endpoint}${path}`, { method, body, headers: signed?.headers ?? headers, redirect: "manual" });
+  return new S3Caller(second).as(key).send(method, path, { service, headers, body, signsBody: true, redirect: "manual" });
 }
 
 async function outcome(...request: Parameters<typeof send>) {

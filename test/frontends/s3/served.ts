@@ -4,7 +4,6 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { loadFiles } from "../../../src/cli/serve/served-files.ts";
 import { type Client, connect } from "../../../src/client/connect.ts";
@@ -13,6 +12,7 @@ import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { parseXml, type XmlNode } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
+import { S3Caller, type S3Key } from "../../support/s3-caller.ts";
 
 interface Answer {
   readonly status: number;
@@ -82,13 +82,14 @@ export class ServedS3 {
     });
   }
 
-  /** Signs and sends a request, such as PUT to `/photos/a?tagging`. */
+  /** Somebody who calls the gateway with this key, or with none. */
+  as(key: S3Key | undefined): S3Caller {
+    return new S3Caller(this.gateway).as(key);
+  }
+
+  /** Sends a request with the gateway's own key, and reads the answer. An example is PUT to `/photos/a?tagging`. */
   async send(method: string, path: string, body = "", headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
-    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey, region } = this.gateway;
-    const all = { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD", ...headers };
-    const options = { service: "s3", region, method, host: new URL(endpoint).host, path, headers: all };
-    const signed = sign(options, { accessKeyId, secretAccessKey });
-    const answer = await fetch(`${endpoint}${path}`, { method, headers: signed.headers, ...(body !== "" && { body }) });
+    const answer = await this.as(this.gateway).send(method, path, { body, headers });
     const text = await answer.text();
     const xml = text.startsWith("<?xml") ? parseXml(text) : undefined;
     return { status: answer.status, headers: answer.headers, text, xml };

@@ -5,7 +5,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { sign } from "aws4";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { readCertificate, watchCertificate } from "../../../src/adapters/transport/certificate-files.ts";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
@@ -140,11 +139,9 @@ test("S3 clients use HTTPS, and new connections get a renewed certificate", asyn
 test("policies see the TLS version of the connection", async () => {
   write(await made("0077"));
   await using s3 = await ServedS3.start({ tls: files });
-  const { endpoint, accessKey, secretKey } = s3.gateway;
-  const { host, hostname, port } = new URL(endpoint);
+  const { hostname, port } = new URL(s3.gateway.endpoint);
   const status = (maxVersion, method, path, body = "") => {
-    const options = { service: "s3", region: "us-east-1", method, host, path, body };
-    const { headers } = sign(options, { accessKeyId: accessKey, secretAccessKey: secretKey });
+    const headers = s3.as(s3.gateway).sign(method, path, { body, signsBody: true });
     const head = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     return new Promise((resolve, reject) => {
       const socket = connect({ host: hostname, port: Number(port), ca, servername: "dn-1.qdfs.internal", maxVersion });

@@ -6,9 +6,9 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { MockBucket } from "../../frontends/s3/mock-bucket.ts";
 import { builtBinary, PATIENCE_MS, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { keyOf, send, statusOf } from "./requests.ts";
-import { launch } from "./server.ts";
 import { hashesIn, MinioWriter, policyOf, statement, uuid, VERSIONED } from "./writer.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -35,13 +35,13 @@ test.if(LONG)("qdfs server is live but answers 503 while it copies, and then ser
   const before = hashesIn(minio.root);
   await using server = await launch(minio.root);
   // Storing the users, the versioning and the policy takes three seconds.
-  await until(async () => server.said().includes("S3 answers 503"), "the copy begins");
+  await until(async () => server.log().includes("S3 answers 503"), "the copy begins");
   const paths = ["minio/health/live", "minio/health/ready", "dn1/public"];
   const statuses = await Promise.all(paths.map((path) => statusOf({ endpoint: server.endpoint }, "GET", path)));
   expect(statuses).toEqual([200, 503, 503]);
   await server.ready;
   await expectServed(server);
-  expect(server.said()).toContain("copied 1 bucket with 2 objects");
+  expect(server.log()).toContain("copied 1 bucket with 2 objects");
   expect(hashesIn(minio.root)).toEqual(before);
 });
 
@@ -60,15 +60,14 @@ test.if(LONG)("a secure server continues after SIGTERM, and later removes MinIO'
   const minio = sample();
   {
     await using stopped = await launch(minio.root, ["--secure"]);
-    await until(async () => stopped.said().includes("MinIO's directory"), "the check ends");
+    await until(async () => stopped.log().includes("MinIO's directory"), "the check ends");
     await stopped[Symbol.asyncDispose]();
-    expect([await stopped.exited, stopped.said()]).toEqual([0, expect.stringContaining("The next start continues it")]);
+    expect([await stopped.exited, stopped.log()]).toEqual([0, expect.stringContaining("The next start continues it")]);
   }
   for (const flags of [["--secure"], ["--remove-minio"], []]) {
     await using server = await launch(minio.root, flags);
     await server.ready;
-    if (flags.includes("--remove-minio"))
-      await until(async () => server.said().includes("deleted 2 objects"), "the removal ends");
+    if (flags.includes("--remove-minio")) await until(async () => server.log().includes("deleted 2 objects"), "the removal ends");
     await expectServed(server);
   }
   expect(Object.keys(hashesIn(minio.root))).toEqual([".minio.sys/format.json"]);
@@ -106,6 +105,6 @@ test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except
   expect(await qdfs("doctor")).not.toContain("--left-out");
   await server[Symbol.asyncDispose]();
   await using removing = await launch(minio.root, ["--remove-minio"]);
-  await until(() => removing.said().includes("--remove-minio deleted"), "the removal has ended");
-  expect(removing.said()).toMatch(/files of 1 object that .* has fetched.*kept 3 objects that qdfs lacks/s);
+  await until(() => removing.log().includes("--remove-minio deleted"), "the removal has ended");
+  expect(removing.log()).toMatch(/files of 1 object that .* has fetched.*kept 3 objects that qdfs lacks/s);
 });

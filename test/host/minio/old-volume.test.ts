@@ -15,10 +15,10 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, statusOf } from "./requests.ts";
-import { launch, ROOT_KEY } from "./server.ts";
 import { hashesIn } from "./writer.ts";
 
 const RELEASES = ["2023.08.23", "2024.02.06", "2024.12.18", "2025.01.20"];
@@ -124,10 +124,10 @@ test.if(LONG)(
     run(["tar", "-xf", "volume.tar"], home);
     await using restored = await launch(root, ["--remove-minio"]);
     await restored.ready;
-    await until(() => /--remove-minio (deleted|has not)|minioNotRemoved/.test(restored.said()), "the removal ends");
+    await until(() => /--remove-minio (deleted|has not)|minioNotRemoved/.test(restored.log()), "the removal ends");
     expect(
       Object.keys(hashesIn(root)).filter((file) => /^[^.].*xl\.meta$/.test(file)),
-      restored.said(),
+      restored.log(),
     ).toEqual([]);
     await runTool(restored, home, "restic", "check", "--read-data");
     console.info(`compared ${Object.keys(expected.answers).length} answers and ${Object.keys(expected.rights).length} rights`);
@@ -150,7 +150,7 @@ test.if(LONG)(
     await using server = await launch(root);
     await server.ready;
     await using _minio = await startMinio(home, ROOT_KEY);
-    await until(() => server.said().includes("minioRunning"), "the server warns");
+    await until(() => server.log().includes("minioRunning"), "the server warns");
   },
   TIMEOUT_MS,
 );

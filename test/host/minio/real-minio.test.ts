@@ -14,10 +14,10 @@ import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, send, statusOf } from "./requests.ts";
-import { launch, ROOT_KEY } from "./server.ts";
 import { hashesIn, policyOf, statement } from "./writer.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -204,7 +204,7 @@ test.if(LONG).each(["2025.01.20", "2023.08.23"])(
     let kills = 0;
     for (; kills < 6 && readMoveRecord(join(root, ".qdfs"))?.state !== "done"; kills += 1) {
       await using doomed = await launch(root);
-      await Promise.race([doomed.ready, until(async () => doomed.said().includes("MinIO's directory"), "the check ends")]);
+      await Promise.race([doomed.ready, until(async () => doomed.log().includes("MinIO's directory"), "the check ends")]);
       await Bun.sleep(below(1_500) + 600 * kills);
       await doomed.kill();
     }

@@ -7,9 +7,9 @@ import { sealBody } from "../../../src/frontends/s3/admin/sealed-body.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { type Access, keyOf, send, statusOf } from "./requests.ts";
-import { launch, ROOT_KEY } from "./server.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();

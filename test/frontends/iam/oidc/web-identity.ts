@@ -1,5 +1,5 @@
 /** Calls `AssumeRoleWithWebIdentity`, and signs requests with the result. */
-import { sign } from "aws4";
+import { S3Caller, type S3Key } from "../../../support/s3-caller.ts";
 
 export async function assume(endpoint: string, token: string | Promise<string>, more: Record<string, string> = {}) {
   const body = new URLSearchParams({ Action: "AssumeRoleWithWebIdentity", WebIdentityToken: await token, ...more });
@@ -19,9 +19,7 @@ export function sessionIn(text: string) {
 }
 
 /** Lists the buckets on a new connection, and returns "ok" or the code of the error. */
-export async function tryKey(endpoint: string, { accessKey, secretKey, token = undefined }): Promise<string> {
-  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken: token };
-  const { headers } = sign({ service: "s3", region: "us-east-1", host: new URL(endpoint).host, path: "/" }, credentials);
-  const answer = await fetch(endpoint, { headers, keepalive: false });
+export async function tryKey(endpoint: string, key: S3Key): Promise<string> {
+  const answer = await new S3Caller({ endpoint }).as(key).send("GET", "/", { signsBody: true, keepalive: false });
   return answer.ok ? "ok" : /<Code>(\w+)/.exec(await answer.text())[1];
 }

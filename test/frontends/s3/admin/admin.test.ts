@@ -2,7 +2,6 @@ import { describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { request as httpRequest } from "node:http";
 import { json } from "node:stream/consumers";
-import { RequestSigner } from "aws4";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { OWN_SERVICE_ACCOUNTS_MAX } from "../../../../src/frontends/iam/service-accounts.ts";
@@ -14,6 +13,7 @@ import { adminRefusal } from "../../../../src/frontends/s3/admin/admin-error.ts"
 import { ROUTES } from "../../../../src/frontends/s3/admin/routes.ts";
 import { openBody, sealBody } from "../../../../src/frontends/s3/admin/sealed-body.ts";
 import { LONG } from "../../../support/long.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 import { random, startS3, UsersInMemory } from "./fixtures.ts";
 
 const NARROW = { Version: "2012-10-17", Statement: [{ Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::a/*" }] };
@@ -125,18 +125,11 @@ describe("service accounts", () => {
 });
 
 describe("a gateway", () => {
-  function signed({ endpoint }, [accessKeyId, secretAccessKey, sessionToken], route, region = "", version = 3) {
+  function signed({ endpoint }, [accessKey, secretKey, token], route, region = "", version = 3) {
     const [method, name] = route.split(" ");
     const path = `/minio/admin/v${version}/${name}`;
-    const options = {
-      service: "s3",
-      method,
-      host: new URL(endpoint).host,
-      path,
-      headers: { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD" },
-    };
-    const signer = Object.assign(new RequestSigner(options, { accessKeyId, secretAccessKey, sessionToken }), { region });
-    return new Request(endpoint + path, { method, headers: signer.sign().headers });
+    const headers = new S3Caller({ endpoint, region, accessKey, secretKey, token }).sign(method, path);
+    return new Request(endpoint + path, { method, headers });
   }
 
   async function outcomeOf(request, body) {
@@ -165,15 +158,8 @@ describe("a gateway", () => {
     const { gateway } = s3;
     const root = [gateway.accessKey, gateway.secretKey];
     const call = (...args) => outcomeOf(signed(gateway, ...args));
-    const sts = {
-      service: "sts",
-      region: "us-east-1",
-      host: new URL(gateway.endpoint).host,
-      path: "/",
-      body: "Action=AssumeRole&Version=2011-06-15",
-    };
-    const assumed = new RequestSigner(sts, { accessKeyId: CHIEF[0], secretAccessKey: CHIEF[1] }).sign();
-    const xml = await (await fetch(gateway.endpoint, { method: "POST", headers: assumed.headers, body: sts.body })).text();
+    const chief = s3.as({ accessKey: CHIEF[0], secretKey: CHIEF[1] });
+    const xml = await (await chief.send("POST", "/", { service: "sts", body: "Action=AssumeRole&Version=2011-06-15" })).text();
     const session = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map((name) => xml.match(`<${name}>([^<]+)`)[1]);
     for (const [route, { openTo }] of ROUTES)
       for (const caller of [OF_CHIEF, session, ...(openTo === undefined ? [ANNA] : [])])

@@ -1,5 +1,4 @@
 /** A cluster with a gateway that is called directly, and whose one-second waits for other gateways take no time. */
-import { sign } from "aws4";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
@@ -14,9 +13,12 @@ import { Gateway } from "../../../../src/frontends/s3/gateway/gateway.ts";
 import { openKeys } from "../../../../src/frontends/s3/gateway/open-keys.ts";
 import { parseXml } from "../../../../src/frontends/s3-protocol/parse-xml.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 import { ServedS3 } from "../served.ts";
 import { ETAG, FAR, STORED_TEAM } from "./aws-rules.ts";
 
+/** Nothing connects to it. It only gives the requests their host. */
+const ENDPOINT = "http://s3.test";
 const TAGGING = xml("Tagging", { TagSet: { Tag: { Key: "team", Value: "new" } } });
 const PRIVATE = { headers: { "x-amz-acl": "private" } };
 
@@ -95,10 +97,13 @@ export class World {
   async answer(key, { method, path, query = {}, headers = {}, body = "", service = "s3", presignedAt, peer }) {
     const signing = presignedAt && { "X-Amz-Date": presignedAt.toISOString().replace(/[-:]|\.\d+/g, "") };
     const search = String(new URLSearchParams({ ...query, ...signing }));
-    const plain = { path: search === "" ? path : `${path}?${search}`, headers: { Host: "s3.test", ...headers } };
-    const credentials = key && { accessKeyId: key.accessKey, secretAccessKey: key.secretKey, sessionToken: key.token };
-    const options = { ...plain, service, region: "us-east-1", method, body, signQuery: presignedAt !== undefined };
-    const sent = key === undefined ? plain : sign(options, credentials);
+    const target = search === "" ? path : `${path}?${search}`;
+    const caller = new S3Caller({ endpoint: ENDPOINT }).as(key);
+    const options = { service, headers: { Host: new URL(ENDPOINT).host, ...headers }, body, signsBody: true };
+    const sent =
+      key === undefined || presignedAt === undefined
+        ? { path: target, headers: caller.sign(method, target, options) }
+        : { path: caller.presign(method, target, options).slice(ENDPOINT.length), headers: options.headers };
     return await this.#gateway.answer({
       method,
       target: sent.path,

@@ -3,13 +3,13 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sign } from "aws4";
 import { uriEncoded } from "../../../../src/core/base/uri.ts";
 import { type Access, send } from "../../../host/minio/requests.ts";
-import { launch, ROOT_KEY } from "../../../host/minio/server.ts";
 import { builtBinary, PATIENCE_MS, readLines, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { FIFTH_RELEASE, releaseOf } from "../../../support/old-release.ts";
+import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { installClients } from "../clients/install.ts";
 import { startMinio } from "./server.ts";
@@ -39,11 +39,9 @@ async function notifyingBucket(store: Access, bucket: string, headers = {}): Pro
 }
 
 /** Appends to `records` until the server ends. */
-async function listen({ endpoint, accessKey, secretKey }: Access, bucket: string, event: string, records): Promise<void> {
+async function listen(store: Access, bucket: string, event: string, records): Promise<void> {
   const path = `/${bucket}?events=${uriEncoded(event)}&ping=1`;
-  const request = { service: "s3", region: "us-east-1", host: new URL(endpoint).host, path };
-  const { headers } = sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey });
-  const answer = await fetch(endpoint + path, { headers });
+  const answer = await new S3Caller(store).send("GET", path, { signsBody: true });
   expect(answer.status).toBe(200);
   readLines(answer.body, (line) => records.push(...(JSON.parse(line).Records ?? []))).catch(() => {});
 }
@@ -217,8 +215,8 @@ test.if(LONG)("all gateways trust a webhook's certificate once it is in certs/CA
     await server.ready;
     await notifyingBucket(server, "data");
     await send(server, "PUT", "data/a", { body: "1" });
-    await until(() => server.said().includes("the webhook cannot be reached"), "the certificate is refused");
-    expect(server.said()).toContain("has no certificate in PEM format");
+    await until(() => server.log().includes("the webhook cannot be reached"), "the certificate is refused");
+    expect(server.log()).toContain("has no certificate in PEM format");
     expect(hook.bodies).toEqual([]);
   }
   writeFileSync(join(certs, "CAs", "app.crt"), cert);

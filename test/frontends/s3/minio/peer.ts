@@ -1,8 +1,8 @@
 /** Sends requests to one of the two servers, and turns each answer into facts that can be compared with those of the other. */
 import { createHash } from "node:crypto";
-import { sign } from "aws4";
 import { uriEncoded } from "../../../../src/core/base/uri.ts";
 import { parseXml, type XmlNode } from "../../../../src/frontends/s3-protocol/parse-xml.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 
 export interface Access {
   readonly endpoint: string;
@@ -61,7 +61,6 @@ export class Peer {
 
   async send({ method, key = "", query = {}, headers = {}, body }: Step): Promise<Facts> {
     this.#steps += 1;
-    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey } = this.#access;
     const own = (text: string) => text.replace(/@\w+@/g, (label) => this.#ids.get(label) ?? label);
     const parameters = Object.entries(query).map(
       ([name, value]) => `${name}=${uriEncoded(value === NEXT_PAGE ? this.#marker(name) : own(value))}`,
@@ -69,15 +68,12 @@ export class Peer {
     const path = `/${this.#bucket}${key && `/${uriEncoded(key, "/")}`}${parameters.length > 0 ? "?" : ""}${parameters.join("&")}`;
     const content = typeof body === "string" ? Buffer.from(own(body)) : body;
     const all = {
-      "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD",
       ...(typeof body === "string" && { "content-md5": createHash("md5").update(content).digest("base64") }),
       ...Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, own(value)])),
     };
-    const options = { service: "s3", region: "us-east-1", method, host: new URL(endpoint).host, path, headers: all };
-    const signed = sign(options, { accessKeyId, secretAccessKey });
     // A server may close the connection after a request whose body it has not read.
-    const init = { method, headers: signed.headers, body: content, decompress: false, keepalive: false };
-    return await this.#factsOf(await fetch(`${endpoint}${path}`, init));
+    const init = { headers: all, body: content, decompress: false, keepalive: false };
+    return await this.#factsOf(await new S3Caller(this.#access).send(method, path, init));
   }
 
   /** The number of entries on the page that follows the answer to this step. */

@@ -6,10 +6,10 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sign } from "aws4";
 import { parseXml } from "../../../../src/frontends/s3-protocol/parse-xml.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
 import { LONG } from "../../../support/long.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 import { SAMPLES, World } from "../authorization/world.ts";
 import { startMinio } from "./server.ts";
 
@@ -68,9 +68,8 @@ const KNOWN = [
 async function sendTo(endpoint, key, { method, path, query = {}, headers = {}, body = "", service = "s3" }) {
   const search = String(new URLSearchParams(query));
   const target = search === "" ? path : `${path}?${search}`;
-  const options = { service, region: "us-east-1", method, host: new URL(endpoint).host, path: target, headers, body };
-  const signed = sign(options, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey, sessionToken: key.token });
-  const answer = await fetch(endpoint + target, { method, headers: signed.headers, body: body || undefined, keepalive: false });
+  const options = { service, headers, body, signsBody: true, keepalive: false };
+  const answer = await new S3Caller({ endpoint }).as(key).send(method, target, options);
   return { status: answer.status, headers: Object.fromEntries(answer.headers), text: await answer.text() };
 }
 

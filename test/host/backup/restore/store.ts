@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sign } from "aws4";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { administratorOf } from "../../../../src/cli/administration/administrator.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
@@ -59,10 +58,7 @@ export async function startStore({ isSecure, isEncrypted, webhooks, providers }:
 
     /** Without a key, the request is anonymous. */
     async status(key: AccessKey | undefined, method: string, path: string, body?: string): Promise<number> {
-      const { endpoint, region } = s3.gateway;
-      const request = { service: "s3", region, method, host: new URL(endpoint).host, path, body };
-      const headers = key && sign(request, { accessKeyId: key.accessKey, secretAccessKey: key.secretKey }).headers;
-      const answer = await fetch(endpoint + path, { method, headers, body });
+      const answer = await s3.as(key).send(method, path, { body, signsBody: true });
       await answer.arrayBuffer();
       return answer.status;
     },

@@ -1,7 +1,7 @@
 /** Creates random users, groups, service accounts and policies on MinIO. A policy that MinIO rejects is replaced by another. */
-import { sign } from "aws4";
 import { seededRandom } from "../../../../src/adapters/runtime/seeded-random.ts";
 import { sealBody } from "../../../../src/frontends/s3/admin/sealed-body.ts";
+import { S3Caller } from "../../../support/s3-caller.ts";
 import { type Access, send } from "../requests.ts";
 import { policyOf, statement } from "../writer.ts";
 
@@ -203,14 +203,8 @@ export class Generator {
   }
 
   #admin(call: string, body: string | Buffer = ""): Promise<Response> {
-    const { endpoint, accessKey, secretKey } = this.#root;
-    const path = `/minio/admin/v3/${call}`;
-    const request = { service: "s3", region: "us-east-1", method: "PUT", host: new URL(endpoint).host, path, body };
-    const { headers } = sign(
-      { ...request, headers: { "Content-Type": "application/octet-stream" } },
-      { accessKeyId: accessKey, secretAccessKey: secretKey },
-    );
-    return fetch(endpoint + path, { method: "PUT", headers, body });
+    const headers = { "Content-Type": "application/octet-stream" };
+    return new S3Caller(this.#root).send("PUT", `/minio/admin/v3/${call}`, { headers, body, signsBody: true });
   }
 
   async #require(call: string, body?: string | Buffer): Promise<void> {

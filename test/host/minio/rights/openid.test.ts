@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { CLIENT, TestProvider } from "../../../frontends/iam/oidc/test-provider.ts";
 import { startMinio } from "../../../frontends/s3/minio/server.ts";
 import { LONG } from "../../../support/long.ts";
+import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { type Access, webIdentity } from "../requests.ts";
-import { launch, ROOT_KEY } from "../server.ts";
 import { policyOf, statement } from "../writer.ts";
 import { compareDecisions, createProbedBuckets, decisionsOf, describe, PRIVATE } from "./decisions.ts";
 import type { Difference } from "./exceptions.ts";
@@ -150,7 +150,7 @@ test.if(LONG)(
     await using qdfs = await launch(join(directory, "drive"), [], undefined, variables);
     await qdfs.ready;
     const after = await decisionsAt(qdfs);
-    const warnings = (qdfs.said().match(/^\{"warning":.*/gm) ?? []).map((line) => JSON.parse(line).warning);
+    const warnings = (qdfs.log().match(/^\{"warning":.*/gm) ?? []).map((line) => JSON.parse(line).warning);
     const isAnnounced = ({ caller, refusal }: Difference): boolean => {
       const action = /s3:\w+/.exec(refusal)?.[0];
       const concerned = warnings.filter(({ narrowed }) => narrowed?.policy in caller.policies);

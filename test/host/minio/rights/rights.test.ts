@@ -6,8 +6,8 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { startMinio } from "../../../frontends/s3/minio/server.ts";
 import { LONG } from "../../../support/long.ts";
+import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
-import { launch, ROOT_KEY } from "../server.ts";
 import { bucketOf, compareDecisions, createProbedBuckets, decisionsOf, describe, PRIVATE, WITH_POLICY } from "./decisions.ts";
 import type { Difference } from "./exceptions.ts";
 import { Generator } from "./generate.ts";
@@ -50,7 +50,7 @@ test.if(LONG)(
     await using qdfs = await launch(join(directory, "drive"), ["--leave-out"]);
     await qdfs.ready;
     const after = await decisionsOf(qdfs, callers);
-    const warnings = (qdfs.said().match(/^\{"warning":.*/gm) ?? []).map((line) => JSON.parse(line).warning);
+    const warnings = (qdfs.log().match(/^\{"warning":.*/gm) ?? []).map((line) => JSON.parse(line).warning);
 
     const { differences, allowedByBoth } = compareDecisions(before, after, bucketPolicies);
     const unexplained = differences.filter((one) => one.allowedBy === "qdfs" || !warnings.some((warning) => names(warning, one)));

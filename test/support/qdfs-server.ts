@@ -1,0 +1,35 @@
+/** Runs `qdfs server` on one directory, as a real process that is configured as MinIO would be. */
+import { readFileSync } from "node:fs";
+import { freePort } from "../../src/tools/free-port.ts";
+import { builtBinary, isRunning, until } from "./harness.ts";
+import { spawnServer } from "./spawn-server.ts";
+
+export const ROOT_KEY = { accessKey: "reference", secretKey: "reference-secret" };
+
+/** Returns at once. `ready` rejects with the standard error if the process ends first. */
+export async function launch(root: string, flags: readonly string[] = [], binary = builtBinary(), variables = {}) {
+  const address = `127.0.0.1:${await freePort()}`;
+  const env = {
+    HOME: `${root}/.qdfs/home`,
+    MINIO_ROOT_USER: ROOT_KEY.accessKey,
+    MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey,
+    MINIO_BROWSER: "off",
+    ...variables,
+  };
+  const command = [binary, "server", root, "--address", address, "--port", "0", "--gateways", "1", "--json", ...flags];
+  const server = spawnServer<{ supernode: string; processes: { pid: number }[] }>(command, { env });
+  const { pid } = server.child;
+  return {
+    endpoint: `http://${address}`,
+    ...ROOT_KEY,
+    ...server,
+    pid,
+    /** Kills the command together with its servers. It needs Linux. */
+    kill: async () => {
+      const listed = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8");
+      const pids = [pid, ...listed.split(" ").filter(Boolean).map(Number)];
+      for (const each of pids) process.kill(each, "SIGKILL");
+      await Promise.all([server.exited, until(() => !pids.some(isRunning), "all servers have ended")]);
+    },
+  };
+}
