@@ -2,6 +2,7 @@
 import "./semantics/files.ts";
 import "./semantics/saves.ts";
 import "./semantics/conflicts.ts";
+import "./semantics/lost-races.ts";
 import "./semantics/directories.ts";
 import "./semantics/names.ts";
 import "./semantics/buckets.ts";
