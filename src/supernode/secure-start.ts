@@ -84,24 +84,77 @@ export async function keysAtStart(
   maps: MapStore,
   stored: ClusterMap | undefined,
 ): Promise<KeysAtStart> {
-  const { runtime, join } = options;
+  const { runtime, join, recoverFrom } = options;
   if (stored === undefined && join !== undefined) return await keysToJoin(options, join, dataDir);
-  const isMember = stored !== undefined && !maps.isBackup;
-  const name = superNodeName((isMember ? memberWith(stored, dataDir.identity.diskId)?.number : undefined) ?? FIRST_SUPERNODE);
-  const wasOpen = stored !== undefined && !maps.isBackup && isOpen(stored);
   const kept = readServerKeys(dataDir);
-  const mayReplaceKeys = stored !== undefined && !wasOpen && !maps.isBackup;
-  const replacesKeys = options.replaceKeys === true && kept === undefined && mayReplaceKeys;
   if (options.replaceKeys && kept) runtime.log.warn(`--new-keys changes nothing while ${dataDir.file("keys.json")} exists`);
-  const becomesSecure = wasOpen ? options.becomeSecure === true : stored === undefined && options.secure === true;
-  const founds = replacesKeys || becomesSecure;
-  if (options.recoverFrom !== undefined || maps.isBackup || founds) checkReachable(options);
-  checkNotHidden(options, stored, options.recoverFrom);
-  const former = replacesKeys || stored?.security?.former ? readFormerKeys(dataDir) : undefined;
-  const keys = wasOpen && !founds ? undefined : (kept ?? (await newKeys(name, options, maps, founds, former)));
-  const replaced = replacesKeys && keys && former && stored ? underFormerKey(stored, former, keys, runtime.random) : undefined;
-  const before = wasOpen && stored ? mixed(stored) : replacesKeys ? replaced : stored;
-  return { keys, kept, former, wasOpen, replacesKeys, before, name };
+
+  const start = classifyStart(options, stored, { isBackup: maps.isBackup, hasKeys: kept !== undefined });
+  if (recoverFrom !== undefined || ANNOUNCES_ADDRESS[start.kind]) checkReachable(options);
+  checkNotHidden(options, stored, recoverFrom);
+
+  const member = "map" in start ? memberWith(start.map, dataDir.identity.diskId) : undefined;
+  const name = superNodeName(member?.number ?? FIRST_SUPERNODE);
+  const former = start.kind === "replace-keys" || stored?.security?.former ? readFormerKeys(dataDir) : undefined;
+  const defaults = { name, kept, former, before: stored, wasOpen: false, replacesKeys: false };
+  const recover = () => recoverKeys(name, options, maps, former);
+  // A cluster that is being recovered from its DataNodes must keep the key that they trust.
+  const create = () => (recoverFrom === undefined ? newSuperNodeKeys(name, runtime.random, undefined, former) : recover());
+
+  switch (start.kind) {
+    case "empty":
+    case "from-backup":
+    case "restart":
+      return { ...defaults, keys: kept ?? (await recover()) };
+    case "create-secure":
+      return { ...defaults, keys: kept ?? (await create()) };
+    case "stay-open":
+      return { ...defaults, keys: undefined, wasOpen: true, before: mixed(start.map) };
+    case "become-secure":
+      return { ...defaults, keys: kept ?? (await create()), wasOpen: true, before: mixed(start.map) };
+    case "replace-keys": {
+      const keys = await create();
+      const before = keys && former && underFormerKey(start.map, former, keys, runtime.random);
+      return { ...defaults, keys, replacesKeys: true, before };
+    }
+  }
+}
+
+/** What a start means for the keys. A kind has a `map` if this SuperNode is already a member of that cluster. */
+type Start =
+  /** The directory has no map. The SuperNode creates an open cluster, or recovers a cluster from its DataNodes. */
+  | { readonly kind: "empty" }
+  /** The directory has no map, and the new cluster is to be secure. */
+  | { readonly kind: "create-secure" }
+  /** The directory holds a restored backup. The cluster stays as open or secure as it is. */
+  | { readonly kind: "from-backup" }
+  | { readonly kind: "stay-open"; readonly map: ClusterMap }
+  | { readonly kind: "become-secure"; readonly map: ClusterMap }
+  /** A secure cluster keeps its key. If `keys.json` is lost, the recovery key brings the cluster key back. */
+  | { readonly kind: "restart"; readonly map: ClusterMap }
+  /** A secure cluster gets a new key (--new-keys). */
+  | { readonly kind: "replace-keys"; readonly map: ClusterMap };
+
+/** Whether a start writes the SuperNode's address into new tokens, or gives it to DataNodes that knew another one. */
+const ANNOUNCES_ADDRESS: Readonly<Record<Start["kind"], boolean>> = {
+  empty: false,
+  "create-secure": true,
+  "from-backup": true,
+  "stay-open": false,
+  "become-secure": true,
+  restart: false,
+  "replace-keys": true,
+};
+
+function classifyStart(
+  { secure, becomeSecure, replaceKeys }: KeyOptions,
+  map: ClusterMap | undefined,
+  { isBackup, hasKeys }: { readonly isBackup: boolean; readonly hasKeys: boolean },
+): Start {
+  if (isBackup) return { kind: "from-backup" };
+  if (map === undefined) return { kind: secure ? "create-secure" : "empty" };
+  if (isOpen(map)) return { kind: becomeSecure ? "become-secure" : "stay-open", map };
+  return { kind: replaceKeys && !hasKeys ? "replace-keys" : "restart", map };
 }
 
 /**
@@ -160,22 +213,18 @@ export function foundedBy(
 }
 
 /**
- * Keys for a cluster that is or becomes secure with this start, or replaces its keys (`founds`), or for a cluster whose SuperNode
- * has lost them. `former`: the previous keys, if they must keep working until everybody has new ones. Undefined: the cluster is
- * open.
+ * Makes keys from the sealed cluster key, for a SuperNode that has none. Returns undefined if there is no sealed key, because the
+ * cluster is open or new. `former`: the previous keys, if they must keep working until everybody has new ones.
  */
-async function newKeys(
+async function recoverKeys(
   name: string,
-  options: StartOptions,
+  { runtime, recoverFrom, recoveryKey }: StartOptions,
   maps: MapStore,
-  founds: boolean,
   former: ServerKeys | undefined,
 ): Promise<ServerKeys | undefined> {
-  const { runtime, recoverFrom, recoveryKey } = options;
-  const isNew = founds && recoverFrom === undefined && !maps.isBackup;
-  const sealed = isNew ? [] : await sealedKeysOf(runtime, maps.load(), recoverFrom);
-  if (sealed.length === 0 && !isNew) return undefined;
-  return await newSuperNodeKeys(name, runtime.random, isNew ? undefined : { sealed, recoveryKey }, former);
+  const sealed = await sealedKeysOf(runtime, maps.load(), recoverFrom);
+  if (sealed.length === 0) return undefined;
+  return await newSuperNodeKeys(name, runtime.random, { sealed, recoveryKey }, former);
 }
 
 /**
