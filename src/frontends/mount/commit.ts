@@ -37,7 +37,7 @@ import { rescue } from "./rescue.ts";
 import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import { appliedWriteBack } from "./unconfirmed.ts";
-import { inlineOf } from "./view.ts";
+import { type Found, inlineOf } from "./view.ts";
 
 const NAME_BYTES_MAX = 255;
 /** Backoff between commit attempts when several writers keep conflicting. */
@@ -91,8 +91,6 @@ async function confirmWriteBack({ ports: { client } }: Tree, node: Node, file: O
  * was needed or the changes went into a conflict file.
  */
 async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReason): Promise<string | undefined> {
-  const { runtime, options } = tree.ports;
-  const { clock, random, timers, log } = runtime;
   const { generation } = node.cache;
   let expected = node.stored;
   let contendedSinceMs: number | undefined;
@@ -106,48 +104,91 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
       return stored.version.operation.random;
     }
 
-    contendedSinceMs ??= clock.monotonicMs();
-    // A minimum number of attempts applies too: one attempt resends all appended data, and may alone exceed the timeout.
-    if (tries >= RACE_ATTEMPTS_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
-      throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
-    if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
+    contendedSinceMs ??= tree.ports.runtime.clock.monotonicMs();
+    await pauseAfterLostRace(tree, node, tries, contendedSinceMs);
     const newest = node.parent && (await node.parent.view.find(node.parent, node.name, { was: "file", withContent: true }));
-    const isSame = expected !== undefined && newest?.version?.operation.random === expected.operation.random;
+    const isSameVersion = expected !== undefined && newest?.version?.operation.random === expected.operation.random;
     expected = newest?.version;
-    if (isSame) {
+    if (isSameVersion) {
       // Only the attributes changed. The new version inherits them, unless this commit overwrites a different file.
       if (node.stored !== undefined) node.stored = expected;
       continue;
     }
-    const base = expected && { version: expected, inline: newest?.inline };
-    if (file.unconfirmed.length > 0) {
-      const applied = await appliedWriteBack(tree, node, file, base);
-      file.settle(applied);
-      if (applied !== undefined && applied.operation === expected?.operation.random) {
-        node.stored = expected;
-        continue;
-      }
-    }
-    if (isReplacedWhileLocked(node, file, expected)) return await storeAside(tree, node, file);
-    const { edit } = file;
-    if (edit.kind === "in place" && newest?.type === "file" && base && (await mergeInto(node, file, base))) continue;
-    if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
-    if (edit.kind === "appended") {
-      const isEmpty = edit.from === file.draft.sizeBytes;
-      if (isEmpty && base !== undefined) return void tree.adopt(node, base);
-      await appendTo(tree, node, file, edit.from, base);
-      continue;
-    }
-    if (node.stored !== undefined && (expected === undefined || fileIdOf(expected) !== fileIdOf(node.stored))) renew(tree, node);
-    if (expected !== undefined) {
-      if (!(await tree.keepsEarlierVersions(node.path))) return await storeAside(tree, node, file);
-      if (node.stored !== undefined) node.stored = expected;
-      log.warn("another writer was faster, and its file becomes an earlier version", {
-        path: node.path,
-        version: expected.version,
-      });
+    if (file.unconfirmed.length > 0 && (await settleWriteBacks(tree, node, file, baseOf(newest)))) continue;
+
+    const resolution = classifyConflict(node, file, newest);
+    switch (resolution.kind) {
+      case "conflict-file":
+        return await storeAside(tree, node, file);
+      case "give-way":
+        return void tree.adopt(node, resolution.base);
+      case "append":
+        await appendTo(tree, node, file, resolution.from, resolution.base);
+        break;
+      case "merge":
+        if (!(await mergeInto(node, file, resolution.base))) return await storeAside(tree, node, file);
+        break;
+      case "overwrite":
+        if (!(await prepareOverwrite(tree, node, expected))) return await storeAside(tree, node, file);
+        break;
     }
   }
+}
+
+/** What becomes of the changes after another writer was faster. `base` is that writer's version. */
+type Resolution =
+  | { readonly kind: "conflict-file" }
+  /** Nothing was written, so the other version stays and no new one is needed. */
+  | { readonly kind: "give-way"; readonly base: Base }
+  /** Append the draft's bytes from this offset again. `base` is undefined if the file was deleted. */
+  | { readonly kind: "append"; readonly from: number; readonly base: Base | undefined }
+  /** Write the same bytes into the other version, if range locks covered all of them. */
+  | { readonly kind: "merge"; readonly base: Base }
+  /** Store the draft as it is, if the other version will be kept as an earlier one. */
+  | { readonly kind: "overwrite" };
+
+/** `newest` is what has the file's name now, and undefined if nothing has it. This function changes nothing. */
+function classifyConflict(node: Node, file: OpenFile, newest: Found | undefined): Resolution {
+  if (isReplacedWhileLocked(node, file, newest?.version)) return { kind: "conflict-file" };
+  if (newest !== undefined && newest.type !== "file") return { kind: "conflict-file" };
+  const { edit } = file;
+  const base = baseOf(newest);
+  switch (edit.kind) {
+    case "in place":
+      return base === undefined ? { kind: "conflict-file" } : { kind: "merge", base };
+    case "appended": {
+      const isEmpty = edit.from === file.draft.sizeBytes;
+      return isEmpty && base !== undefined ? { kind: "give-way", base } : { kind: "append", from: edit.from, base };
+    }
+    case "replaced":
+    case "none":
+      return { kind: "overwrite" };
+  }
+}
+
+function baseOf(found: Found | undefined): Base | undefined {
+  return found?.version && { version: found.version, inline: found.inline };
+}
+
+/** Backs off, except after the first attempt. @throws QdfsError CONFLICT: the commit has lost too often and for too long */
+async function pauseAfterLostRace({ ports }: Tree, node: Node, tries: number, contendedSinceMs: number): Promise<void> {
+  const { clock, random, timers } = ports.runtime;
+  // A minimum number of attempts applies too: one attempt resends all appended data, and may alone exceed the timeout.
+  if (tries >= RACE_ATTEMPTS_MAX && clock.monotonicMs() - contendedSinceMs >= ports.options.timeoutMs)
+    throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
+  if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
+}
+
+/**
+ * Settles the write-backs whose outcome was unknown. Returns true if one of them has made the newest version. There is no other
+ * writer then, and the node continues from that version.
+ */
+async function settleWriteBacks(tree: Tree, node: Node, file: OpenFile, newest: Base | undefined): Promise<boolean> {
+  const applied = await appliedWriteBack(tree, node, file, newest);
+  file.settle(applied);
+  if (applied === undefined || applied.operation !== newest?.version.operation.random) return false;
+  node.stored = newest.version;
+  return true;
 }
 
 /** P53: the locks stay with the old file. Another mount may have locked the new one, so the old holder must not write to it. */
@@ -221,6 +262,17 @@ async function mergeInto(node: Node, file: OpenFile, base: Base): Promise<boolea
   if (!(await file.moveLockedWrites(node.path, base))) return false;
   node.cache.contentChanged();
   node.stored = base.version;
+  return true;
+}
+
+/** Prepares the node to go on top of `newest`. Returns false if that version would be lost, because no earlier ones are kept. */
+async function prepareOverwrite(tree: Tree, node: Node, newest: Version | undefined): Promise<boolean> {
+  if (node.stored !== undefined && (newest === undefined || fileIdOf(newest) !== fileIdOf(node.stored))) renew(tree, node);
+  if (newest === undefined) return true;
+  if (!(await tree.keepsEarlierVersions(node.path))) return false;
+  if (node.stored !== undefined) node.stored = newest;
+  const fields = { path: node.path, version: newest.version };
+  tree.ports.runtime.log.warn("another writer was faster, and its file becomes an earlier version", fields);
   return true;
 }
 

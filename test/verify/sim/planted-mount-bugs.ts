@@ -77,7 +77,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "after another writer was faster, an appended file goes on top as it is",
     13,
     "frontends/mount/commit.ts",
-    "await appendTo(tree, node, file, edit.from, base);",
+    "await appendTo(tree, node, file, resolution.from, resolution.base);",
     "",
   ),
   bug(
@@ -85,8 +85,8 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "a file that was changed in place replaces the version of a faster writer",
     12,
     "frontends/mount/commit.ts",
-    'if (edit.kind === "in place" || (newest',
-    "if ((newest",
+    "if (!(await mergeInto(node, file, resolution.base)))",
+    "if (!(await mergeInto(node, file, resolution.base)) && !(await prepareOverwrite(tree, node, expected)))",
   ),
   bug(
     "conflict-not-reported",
