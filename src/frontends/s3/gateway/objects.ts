@@ -1,8 +1,9 @@
 /** Puts and deletes objects. */
 
-import type { LockOptions } from "../../../client/objects.ts";
+import type { LockOptions, ObjectAttributes } from "../../../client/objects.ts";
 import type { FileVersion, PutResult } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
 import { ObjectWrite, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
@@ -10,7 +11,7 @@ import { attributesIn, checksumHeaders, etagOf, MADE_BY, UPLOAD } from "../../s3
 import { type Algorithm, checksumsOfNothing, DEFAULT_ALGORITHM } from "../../s3-protocol/checksums.ts";
 import { storedAs } from "../../s3-protocol/find-version.ts";
 import { fits } from "../../s3-protocol/part-checksums.ts";
-import type { PayloadSummary } from "../../s3-protocol/payload.ts";
+import type { Payload, PayloadSummary } from "../../s3-protocol/payload.ts";
 import { refused } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
@@ -22,6 +23,8 @@ import { lockOf } from "./locks.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
 import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts";
 
+type Headers = FileVersion["headers"];
+
 /** This header of a "snowball" upload looks like metadata, but asks MinIO to unpack the body, which is a tar archive. */
 const UNPACK = "x-amz-meta-snowball-auto-extract";
 
@@ -31,44 +34,101 @@ export function doneHeaders(periods: Periods, done: PutResult): Record<string, s
 }
 
 export async function putObject(call: Call): Promise<S3Response> {
-  const { client, by } = call;
-  if (header(call, UNPACK)?.toLowerCase() === "true") throw refused(UNPACK, " Upload the files of the archive one by one.");
+  refuseUnpacking(call);
   const path = nameOf(call.request);
   const write = await ObjectWrite.begin(call, WRITE_RULES.s3, path);
   const { settings } = write;
-  const { versioned } = settings;
+
+  // Whatever the headers show to be wrong is refused before the body is read.
   const { headers = {}, ...attributes } = attributesIn(call);
   const lock = lockOf(call, settings);
   const payload = call.payload();
   const acl = await aclHeaders(call, settings);
   const invocation = invocationOf(call);
-  const request = { ...(invocation !== undefined && { [UPLOAD]: invocation }), ...(call.isForm && { [MADE_BY]: "Post" }) };
-  const stored = ({ md5, checksums }: Omit<PayloadSummary, "sizeBytes">) => {
-    return { ...headers, ...lock, ...acl, ...checksums, etag: md5, ...request };
-  };
-  const storedWith = (algorithms: Iterable<Algorithm>) => stored({ md5: ANY_MD5, checksums: checksumsOfNothing(algorithms) });
-  checkSize(payload.sizeBytes);
-  checkAttributeSizes({ ...attributes, headers: storedWith(payload.algorithms) });
-  if (payload.algorithms.size === 0 && fits(storedWith([DEFAULT_ALGORITHM]))) payload.algorithms.add(DEFAULT_ALGORITHM);
-  const written = () => stored(payload.summary());
+  const upload = { path, payload, attributes, headers: { ...headers, ...lock, ...acl }, marks: marksOf(call, invocation) };
+  checkSizes(upload);
+  addDefaultChecksum(upload);
+
   try {
     const body = await write.withinQuota(payload.body, payload.sizeBytes);
-    const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true };
-    const done = await conditionally(call, path, (condition) =>
-      client.put(path, body, { ...attributes, ...condition, ...size, by, headers: written }),
-    );
+    const done = await storeBody(call, upload, body);
     call.sources?.add(done.random, sourceOf(call));
     await write.confirm(done);
     const { md5, checksums } = payload.summary();
     const expiration = await expirationHeaders(call, { sizeBytes: done.sizeBytes, headers });
-    return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...expiration, ...doneHeaders(versioned, done) } };
+    return {
+      headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...expiration, ...doneHeaders(settings.versioned, done) },
+    };
   } catch (error) {
-    const kept = invocation === undefined ? [] : await recentVersions(call, path);
-    const made = kept.find((version) => version.headers[UPLOAD] === invocation);
-    if (made === undefined) throw error;
-    const described = { ...checksumHeaders(made.headers), ...(await expirationHeaders(call, made)) };
-    return { headers: { etag: `"${etagOf(made)}"`, ...described, ...writtenHeaders(versioned, storedId(made)) } };
+    if (invocation === undefined) throw error;
+    const earlier = await answerOfEarlierAttempt(call, path, invocation, settings.versioned);
+    if (earlier === undefined) throw error;
+    return earlier;
   }
+}
+
+/** What a PutObject request asks to store. */
+interface ObjectUpload {
+  readonly path: Path;
+  readonly payload: Payload;
+  readonly attributes: Omit<ObjectAttributes, "headers">;
+  /** The object's own headers, with those of its lock and its ACL. */
+  readonly headers: Headers;
+  /** The headers that say which request has made the version. */
+  readonly marks: Headers;
+}
+
+function refuseUnpacking(call: Call): void {
+  if (header(call, UNPACK)?.toLowerCase() === "true") throw refused(UNPACK, " Upload the files of the archive one by one.");
+}
+
+function marksOf({ isForm }: Call, invocation: string | undefined): Headers {
+  return { ...(invocation !== undefined && { [UPLOAD]: invocation }), ...(isForm && { [MADE_BY]: "Post" }) };
+}
+
+/** All headers of the new version. Its ETag and checksums are known only after the body has been read. */
+function storedHeaders({ headers, marks }: ObjectUpload, { md5, checksums }: Omit<PayloadSummary, "sizeBytes">): Headers {
+  return { ...headers, ...checksums, etag: md5, ...marks };
+}
+
+/** Headers that are as long as the stored ones will be, if the version gets these checksums. */
+function placeholderHeaders(upload: ObjectUpload, algorithms: Iterable<Algorithm>): Headers {
+  return storedHeaders(upload, { md5: ANY_MD5, checksums: checksumsOfNothing(algorithms) });
+}
+
+/** @throws S3Error EntityTooLarge, MetadataTooLarge */
+function checkSizes(upload: ObjectUpload): void {
+  const { payload, attributes } = upload;
+  checkSize(payload.sizeBytes);
+  checkAttributeSizes({ ...attributes, headers: placeholderHeaders(upload, payload.algorithms) });
+}
+
+/** An object that is sent without a checksum gets the default one, if its headers have room for it. */
+function addDefaultChecksum(upload: ObjectUpload): void {
+  const { algorithms } = upload.payload;
+  if (algorithms.size === 0 && fits(placeholderHeaders(upload, [DEFAULT_ALGORITHM]))) algorithms.add(DEFAULT_ALGORITHM);
+}
+
+/** Reads and verifies the body, and stores it as a new version if the conditions of the request hold. */
+function storeBody(call: Call, upload: ObjectUpload, body: Payload["body"]): Promise<PutResult> {
+  const { client, by } = call;
+  const { path, payload, attributes } = upload;
+  const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true };
+  const headers = () => storedHeaders(upload, payload.summary());
+  return conditionally(call, path, (condition) => client.put(path, body, { ...attributes, ...condition, ...size, by, headers }));
+}
+
+/** The answer that an earlier attempt of this request got or would have got. Undefined if none has stored the object. */
+async function answerOfEarlierAttempt(
+  call: Call,
+  path: Path,
+  invocation: string,
+  periods: Periods,
+): Promise<S3Response | undefined> {
+  const made = (await recentVersions(call, path)).find((version) => version.headers[UPLOAD] === invocation);
+  if (made === undefined) return undefined;
+  const described = { ...checksumHeaders(made.headers), ...(await expirationHeaders(call, made)) };
+  return { headers: { etag: `"${etagOf(made)}"`, ...described, ...writtenHeaders(periods, storedId(made)) } };
 }
 
 /**
