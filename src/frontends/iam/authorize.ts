@@ -52,6 +52,9 @@ const GATEWAY = "gateway";
 /** The identity whose permissions a request uses: an access key, or the gateway itself. */
 type Grantor = KnownKey | typeof GATEWAY;
 
+/** The part of a version that the authorizer reads. An object that an audit only imagines has no operation. */
+type JudgedVersion = Pick<FileVersion, "headers"> & Partial<Pick<FileVersion, "operation">>;
+
 export interface Decision {
   /** Undefined: the permission is refused. */
   readonly grantor: Grantor | undefined;
@@ -70,7 +73,7 @@ export class Authorizer {
    * The versions whose tags or ACL were used for authorization, keyed by `authorizedVersionKey`. Undefined: no such version
    * existed.
    */
-  #authorizedVersions: Map<string, FileVersion | undefined> | undefined;
+  #authorizedVersions: Map<string, JudgedVersion | undefined> | undefined;
   /** True if nothing allows the request. It then proceeds with the caller's own permissions, and the DataNodes reject it. */
   #isLeftToDataNodes = false;
   #isPlainDeletion = false;
@@ -209,7 +212,7 @@ export class Authorizer {
   }
 
   /** Like `allows`, but uses the tags and ACL of an already loaded version, which need not be the current one. */
-  async allowsFor(version: FileVersion, need: RequiredPermission): Promise<boolean> {
+  async allowsFor(version: JudgedVersion, need: RequiredPermission): Promise<boolean> {
     this.#authorizedVersions ??= new Map();
     this.#authorizedVersions.set(authorizedVersionKey(need), version);
     return await this.allows(need);
@@ -247,7 +250,7 @@ export class Authorizer {
    */
   requireJudged(target: Target, version: FileVersion): void {
     if (!this.#authorizedVersions?.has(authorizedVersionKey(target))) return;
-    if (this.#authorizedVersions.get(authorizedVersionKey(target))?.operation.random !== version.operation.random)
+    if (this.#authorizedVersions.get(authorizedVersionKey(target))?.operation?.random !== version.operation.random)
       throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
   }
 
@@ -316,7 +319,7 @@ export class Authorizer {
     return (await this.#grantOfBucket(need, question, policy))?.grantor;
   }
 
-  #questionFor(need: RequiredPermission, version: FileVersion | undefined): Question {
+  #questionFor(need: RequiredPermission, version: JudgedVersion | undefined): Question {
     return {
       caller: this.#conditionContext.signer?.caller,
       action: need.action,
@@ -387,7 +390,7 @@ export class Authorizer {
   }
 
   /** Loads the target's version once, so that all permission checks of a request see the same tags and ACL. */
-  async #loadVersionOnce(target: Target): Promise<FileVersion | undefined> {
+  async #loadVersionOnce(target: Target): Promise<JudgedVersion | undefined> {
     const name = authorizedVersionKey(target);
     this.#authorizedVersions ??= new Map();
     if (!this.#authorizedVersions.has(name)) this.#authorizedVersions.set(name, await versionIfAny(this.#owners.gateway, target));

@@ -153,7 +153,7 @@ export function conditionValues(
   key: string,
   circumstances: ConditionContext,
   need: RequiredPermission,
-  version: FileVersion | undefined,
+  version: Pick<FileVersion, "headers"> | undefined,
 ): readonly string[] | undefined {
   if (!appliesTo(key, need.action)) return [];
   if (circumstances.isHypothetical && !isKnownBeforehand(key, circumstances)) return undefined;

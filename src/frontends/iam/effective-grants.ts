@@ -3,7 +3,6 @@
  * This file only attributes its answers to the statements, ACLs and roles that grant them.
  */
 
-import type { FileVersion } from "../../client/types.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { PATH_BYTES_MAX } from "../../core/limits.ts";
 import { PUBLIC_ACL } from "../s3-protocol/attributes.ts";
@@ -119,10 +118,8 @@ async function isGranted(
   need: RequiredPermission,
 ): Promise<boolean> {
   if (!candidate.covers(caller, need)) return false;
-  // The sample objects do not exist. The authorizer reads only the headers of a version.
-  const version = {
-    headers: candidate.source === "object-acl" ? { [PUBLIC_ACL]: settings.publicGrants?.id } : {},
-  } as FileVersion;
+  const aclId = candidate.source === "object-acl" ? settings.publicGrants?.id : undefined;
+  const version = { headers: { ...(aclId !== undefined && { [PUBLIC_ACL]: aclId }) } };
   return await new Authorizer(owners, contextFor(hypotheticalContext(caller, nowMs), need)).allowsFor(version, need);
 }
 

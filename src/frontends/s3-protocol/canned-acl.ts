@@ -33,7 +33,7 @@ export function aclXml(isPublic: boolean): string {
   return xml("AccessControlPolicy", { Owner: OWNER, AccessControlList: { Grant } });
 }
 
-export function isPublicObject(settings: BucketSettings, { headers }: FileVersion): boolean {
+export function isPublicObject(settings: BucketSettings, { headers }: Pick<FileVersion, "headers">): boolean {
   return headers[PUBLIC_ACL] !== undefined && headers[PUBLIC_ACL] === aclsInForce(settings)?.id;
 }
 

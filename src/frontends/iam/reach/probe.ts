@@ -2,7 +2,6 @@
  * Asks the authorizer what one caller may do with files that need not exist. Each question is asked for the request that meets
  * the conditions of policies best, and for the one that meets them worst. If the answers differ, the extent is "some".
  */
-import type { FileVersion } from "../../../client/types.ts";
 import type { Ability, Extent, Reach } from "../../../core/views/reach.ts";
 import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
 import { Authorizer } from "../authorize.ts";
@@ -123,8 +122,8 @@ export class Probe {
     const { bucket, owners, nowMs } = this.#audited;
     const need = { action, bucket, key: isOfObjects(action) ? key : "" };
     const context = { ...hypotheticalContext(this.#caller, nowMs), isWorstCase, knownKeys: ["s3:prefix", "s3:delimiter"] };
-    // The authorizer reads only the headers of a version.
-    const version = { headers: isWorstCase ? {} : { [PUBLIC_ACL]: this.#aclId } } as FileVersion;
+    const aclId = isWorstCase ? undefined : this.#aclId;
+    const version = { headers: { ...(aclId !== undefined && { [PUBLIC_ACL]: aclId }) } };
     return await new Authorizer(owners, contextFor(context, need, prefix, delimiter)).allowsFor(version, need);
   }
 }
