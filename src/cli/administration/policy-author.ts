@@ -9,7 +9,13 @@ import { S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
 import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
 import { administratorOf } from "./administrator.ts";
 
-export const NO_AUTHOR = "a policy must be stored by an S3 key that may change policies, and there is none";
+export class NoPolicyAuthor extends QdfsError {
+  constructor() {
+    super("WRONG_STATE", "a policy must be stored by an S3 key that may change policies, and there is none", {
+      hint: "create one: qdfs key create --role writer --policies",
+    });
+  }
+}
 
 interface Cluster {
   readonly client: Client;
@@ -36,9 +42,6 @@ export async function withPolicyAuthor<Result>(
     (key) => key.policies && key.untilMs === 0 && key.prefixes.includes("/") && key.name !== USERS_ACCOUNT,
   );
   const caller = able.find(({ name }) => isRootAccount(name)) ?? able[0];
-  if (caller === undefined)
-    throw new QdfsError("WRONG_STATE", NO_AUTHOR, {
-      hint: "create one: qdfs key create --role writer --policies",
-    });
+  if (caller === undefined) throw new NoPolicyAuthor();
   return await administratorOf(client, addresses, runtime).actAs(caller.name, (asKey) => work({ client: asKey, caller }));
 }

@@ -1,6 +1,6 @@
 /** Applies the provisioning file of a server that starts. A failure ends the start of a new store, and no other. */
 import { CacheGroup } from "../../client/cluster/cache-group.ts";
-import { ignoreFailure, isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, isExpected, QdfsError } from "../../core/base/errors.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { formatMany } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -11,7 +11,7 @@ import type { Environment } from "../../host/local/small-file.ts";
 import { type Entry, indexOf, ofKind } from "../../host/provisioning/entries.ts";
 import { userEntries } from "../../host/provisioning/stored-entries.ts";
 import { administratorOf } from "../administration/administrator.ts";
-import { NO_AUTHOR } from "../administration/policy-author.ts";
+import { NoPolicyAuthor } from "../administration/policy-author.ts";
 import type { Output } from "../output/output.ts";
 import { applyDeclaration } from "./apply.ts";
 import { type Declaration, parseDeclaration } from "./declaration.ts";
@@ -57,7 +57,7 @@ export async function provisionAtStart(runtime: Runtime, address: string, start:
   } catch (error) {
     if (!isExpected(error)) throw error;
     if (await isNewStore(target, entries, start.buckets)) {
-      if (server === "" || messageOf(error) !== NO_AUTHOR) throw error;
+      if (server === "" || !(error instanceof NoPolicyAuthor)) throw error;
       throw new QdfsError("CLUSTER_WAITING", "the first machine has not stored the root key yet");
     }
     const problem = await reportProblem(client, runtime, server, error);

@@ -115,7 +115,10 @@ export class Clients {
   }
 }
 
-/** A server before version 0.5.0 takes a delegation for the name of an S3 key, and refuses it in words that blame this server. */
+/**
+ * A server before version 0.5.0 takes a delegation for the name of an S3 key, and refuses it in words that blame this server.
+ * This function must read the message, because those releases send nothing else that sets this refusal apart.
+ */
 function explainOldServer(error: unknown): unknown {
   if (!(error instanceof QdfsError) || error.code !== "ACCESS_DENIED" || !error.message.endsWith("cannot speak for others"))
     return error;

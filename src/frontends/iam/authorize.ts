@@ -110,7 +110,7 @@ export class Authorizer {
     assert(caller.kind !== "user", "every permission of a user is either granted or refused");
     // The DataNodes would let every reader see the past.
     const ofView = needs.find(({ atMs }, index) => atMs !== undefined && grantors[index] === undefined);
-    if (ofView !== undefined) throw denied(`The key ${caller.name}`, ofView);
+    if (ofView !== undefined) throw new PermissionDenied(`The key ${caller.name}`, ofView);
     this.#isLeftToDataNodes = true;
     return this.#owners.storeFor(caller);
   }
@@ -198,7 +198,7 @@ export class Authorizer {
 
   /** Checks a permission that turns out to be required only while the request runs. @throws S3Error AccessDenied */
   async require(need: RequiredPermission): Promise<void> {
-    if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied(BUCKET_POLICY, need);
+    if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw new PermissionDenied(BUCKET_POLICY, need);
   }
 
   /** Whether the caller has this right. Use it for parts of an answer that are left out rather than refused. */
@@ -262,7 +262,7 @@ export class Authorizer {
     const caller = this.#conditionContext.signer?.caller;
     if (caller?.kind !== "user") return await this.#grantorForKey(caller, need);
     const { grantor, title, statement } = await this.decideForUser(caller, need);
-    if (grantor === undefined) throw denied(title, need, statement);
+    if (grantor === undefined) throw new PermissionDenied(title, need, statement);
     return grantor;
   }
 
@@ -311,9 +311,9 @@ export class Authorizer {
       need.key !== "" && (policy?.needsTags || signer?.session?.needsTags) ? await this.#loadVersionOnce(need) : undefined;
     const question = this.#questionFor(need, version);
     if (session !== undefined && decide(session.statements, question) !== "Allow")
-      throw denied("The policy of the session", need, decidingStatement(session.statements, question));
+      throw new PermissionDenied("The policy of the session", need, decidingStatement(session.statements, question));
     if (policy !== undefined && decide(policy.denies, question) === "Deny")
-      throw denied(BUCKET_POLICY, need, decidingStatement(policy.denies, question));
+      throw new PermissionDenied(BUCKET_POLICY, need, decidingStatement(policy.denies, question));
     if (own !== undefined || bucket === "") return own;
     if (key !== undefined && hasExpired(key, this.#conditionContext.nowMs)) return undefined;
     return (await this.#grantOfBucket(need, question, policy))?.grantor;
@@ -413,9 +413,18 @@ function changesPolicy(action: Action): boolean {
   return POLICY_CHANGES.some((change) => change === action);
 }
 
-function denied(policy: string, { action }: RequiredPermission, statement?: Statement): S3Error {
-  const message = `${policy} does not allow s3:${action} here.${remarkOnDoubt(statement)}`;
-  return new S3Error("AccessDenied", message, {}, { statement: statement?.source });
+/** A policy refuses a permission. `policy` names it, as the subject of a sentence. */
+export class PermissionDenied extends S3Error {
+  readonly action: Action;
+  /** Why the Deny applies although the caller is not known to meet it, as a clause. */
+  readonly doubt: string | undefined;
+
+  constructor(policy: string, { action }: RequiredPermission, statement?: Statement) {
+    const message = `${policy} does not allow s3:${action} here.${remarkOnDoubt(statement)}`;
+    super("AccessDenied", message, {}, { statement: statement?.source });
+    this.action = action;
+    this.doubt = statement?.doubt;
+  }
 }
 
 export function notSigned(): S3Error {

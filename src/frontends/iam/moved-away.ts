@@ -18,7 +18,11 @@ import { contextFor } from "./condition-values.ts";
 /** A file may have millions of versions. A move is looked for in this many after a version, and in the newest ones. */
 const LATER_VERSIONS_MAX = 100;
 
-export const MOVED_AWAY = "This file was moved to a place that you may not read. An administrator can restore it.";
+export class MovedOutOfReach extends S3Error {
+  constructor() {
+    super("AccessDenied", "This file was moved to a place that you may not read. An administrator can restore it.");
+  }
+}
 
 interface Place {
   readonly path: Path;
@@ -29,7 +33,7 @@ interface Place {
 
 /** The refusal does not name the new place, which the caller may not know. @throws S3Error AccessDenied */
 export async function refuseMovedAway(authorizer: Authorizer, target: Target, version: number): Promise<void> {
-  if (await isMovedOutOfReach(authorizer, target, version)) throw new S3Error("AccessDenied", MOVED_AWAY);
+  if (await isMovedOutOfReach(authorizer, target, version)) throw new MovedOutOfReach();
 }
 
 export async function isMovedOutOfReach(authorizer: Authorizer, target: Target, version: number): Promise<boolean> {

@@ -47,7 +47,12 @@ export interface Signer {
   sign(text: string): string;
 }
 
-const NOT_VALID_YET = "Request is not valid yet";
+/** A presigned URL is dated in the future. S3 has no error code of its own for that. */
+class NotValidYet extends S3Error {
+  constructor() {
+    super("AccessDenied", "Request is not valid yet");
+  }
+}
 
 /**
  * Like `verifySignature`, at the signing time (P59). A request may also be dated by the cluster time or by this machine's own
@@ -67,7 +72,7 @@ export function verifySignatureNow(request: S3Request, secrets: Secrets, clock: 
 }
 
 function isMisdated(error: unknown): boolean {
-  return error instanceof S3Error && (error.code === "RequestTimeTooSkewed" || error.message === NOT_VALID_YET);
+  return error instanceof NotValidYet || (error instanceof S3Error && error.code === "RequestTimeTooSkewed");
 }
 
 /**
@@ -223,7 +228,7 @@ function checkExpiry(claim: PresentedSignature, query: ReadonlyMap<string, strin
     throw new S3Error(claim.fault, `X-Amz-Expires must be a number of seconds, at most ${S3_PRESIGNED_SEC_MAX}.`);
   }
   const fromMs = timeOf(claim);
-  if (nowMs < fromMs - S3_SKEW_MS_MAX) throw new S3Error("AccessDenied", NOT_VALID_YET);
+  if (nowMs < fromMs - S3_SKEW_MS_MAX) throw new NotValidYet();
   if (nowMs <= fromMs + validSec * 1_000) return;
   const Expires = new Date(fromMs + validSec * 1_000).toISOString();
   throw new S3Error("AccessDenied", "Request has expired", { Expires, ServerTime: new Date(nowMs).toISOString() });

@@ -1,5 +1,6 @@
 /** Words a refusal for the person at the web console. The logs keep the authorizer's reason, which is about policies. */
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { PermissionDenied } from "../../iam/authorize.ts";
 import { isRead } from "../../iam/policy/actions.ts";
 import type { Rights } from "./call.ts";
 import { type Need, onCreation, onFolder } from "./needs.ts";
@@ -29,9 +30,10 @@ export async function plainRefusal(rights: Rights, need: Need, cause: unknown): 
   const instead = await alternative(rights, need);
   const advice = instead === undefined ? "Ask" : `You can ${instead}, or ask`;
   // The missing permission may be one that the request only implies, such as that for tags.
-  const [, permission, doubt] = /(s3:\w+) here\.(?: Its( Deny applies because .*))?$/.exec(messageOf(cause)) ?? [];
-  const message = `You may not ${activityOf(need)}. ${advice} an administrator for access${permission ? ` (${permission})` : ""}.`;
-  return Object.assign(new QdfsError("ACCESS_DENIED", doubt ? `${message} A${doubt}` : message), { cause });
+  const { action, doubt }: Partial<PermissionDenied> = cause instanceof PermissionDenied ? cause : {};
+  const message = `You may not ${activityOf(need)}. ${advice} an administrator for access${action ? ` (s3:${action})` : ""}.`;
+  const remark = doubt === undefined ? "" : ` A Deny applies because ${doubt}.`;
+  return Object.assign(new QdfsError("ACCESS_DENIED", message + remark), { cause });
 }
 
 function activityOf({ action, bucket, key, version }: Need): string {

@@ -5,14 +5,14 @@
  */
 import { createHash } from "node:crypto";
 import * as v from "valibot";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
 import type { TokenClaims } from "../../iam/oidc/config.ts";
-import type { Provider } from "../../iam/oidc/provider.ts";
+import { type Provider, ProviderUnusable } from "../../iam/oidc/provider.ts";
 import type { SignIn } from "../../iam/oidc/session-token.ts";
 import { CONSOLE_SESSION_MS, type SingleSignOn } from "../../iam/oidc/single-sign-on.ts";
 import { invalidToken, shown } from "../../iam/oidc/token.ts";
@@ -179,7 +179,7 @@ async function redeem(provider: Provider, code: string, { redirectUri, verifier 
       return await send({}, { authorization: `Basic ${btoa([clientId, clientSecret].map(encodeURIComponent).join(":"))}` });
     } catch (error) {
       // Some providers allow each client only one of their methods, and discovery does not say which.
-      if (!messageOf(error).includes('"invalid_client"')) throw error;
+      if (!(error instanceof ProviderUnusable && error.oauthError === "invalid_client")) throw error;
     }
   }
   return await send({ client_id: clientId, client_secret: clientSecret });

@@ -4,14 +4,14 @@
  */
 
 import type { FileVersion } from "../../../client/types.ts";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Clock } from "../../../core/ports.ts";
 import { idOf, keptVersions, NULL } from "../../buckets/versions.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../../iam/condition-values.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
-import { MOVED_AWAY, refuseMovedAway } from "../../iam/moved-away.ts";
+import { MovedOutOfReach, refuseMovedAway } from "../../iam/moved-away.ts";
 import { permissionFor, type RequiredPermission } from "../../iam/needs.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { isRead } from "../../iam/policy/actions.ts";
@@ -108,7 +108,7 @@ export class SignedInUser implements Principal {
   /** If the authorizer refuses the work, the error is worded for a person. */
   #plainly<Result>(need: Need, work: Promise<Result>): Promise<Result> {
     return work.catch(async (error: unknown) => {
-      throw isDenial(error) && messageOf(error) !== MOVED_AWAY ? await plainRefusal(this.rights, need, error) : error;
+      throw isDenial(error) && !(error instanceof MovedOutOfReach) ? await plainRefusal(this.rights, need, error) : error;
     });
   }
 

@@ -135,7 +135,7 @@ export class Provider {
       throw invalidToken(
         `The ${what} refused the token with status 401${code}. It needs a valid access token, which programs send as WebIdentityAccessToken.`,
       );
-    if (!answer.ok) throw this.#unusable(`its ${what} answered with status ${answer.status}${code}`);
+    if (!answer.ok) throw this.#unusable(`its ${what} answered with status ${answer.status}${code}`, object?.error);
     if (object === undefined) throw this.#unusable(`its ${what} did not answer with a JSON object`);
     return object;
   }
@@ -194,8 +194,19 @@ export class Provider {
     return { discovery: { ...output, issuer: issuer ?? output.issuer }, keySet: await this.call("jwks_uri", output.jwks_uri) };
   }
 
-  #unusable(why: string): S3Error {
-    return new S3Error("IDPCommunicationError", `The provider ${this.config.name} cannot be used: ${why.replace(/[.?]$/, "")}.`);
+  #unusable(why: string, oauthError?: unknown): ProviderUnusable {
+    return new ProviderUnusable(`The provider ${this.config.name} cannot be used: ${why.replace(/[.?]$/, "")}.`, oauthError);
+  }
+}
+
+/** A provider cannot be reached, has refused a request, or has sent something invalid. */
+export class ProviderUnusable extends S3Error {
+  /** The field `error` of the provider's refusal, such as "invalid_client". */
+  readonly oauthError: string | undefined;
+
+  constructor(message: string, oauthError: unknown) {
+    super("IDPCommunicationError", message);
+    this.oauthError = typeof oauthError === "string" ? oauthError : undefined;
   }
 }
 
