@@ -182,6 +182,11 @@ describe("imports", () => {
     expect(owners.map(({ file }) => file)).toEqual(["src/adapters/storage/sqlite/driver.ts"]);
   });
 
+  test("one file declares the calls of the C library", () => {
+    const owners = sources.filter(({ code }) => /\bdlopen\b/.test(code));
+    expect(owners.map(({ file }) => file)).toEqual(["src/adapters/runtime/libc.ts"]);
+  });
+
   test("no bun:sqlite: two SQLite builds in one process drop each other's locks", () => {
     expect(offenders(({ packages }) => packages.filter((name) => name === "bun:sqlite"))).toEqual([]);
   });

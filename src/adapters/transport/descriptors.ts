@@ -1,6 +1,7 @@
 /** The file descriptors of this process, and the TCP connections behind them. Linux only. */
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
+import { type LibcCalls, loadLibc } from "../runtime/libc.ts";
 
 export interface Accepted {
   /** The peer's address. */
@@ -51,19 +52,9 @@ function openDescriptors(limit: number): Iterable<number> {
   }
 }
 
-function loadLibc() {
-  const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-  const naming = { args: ["i32", "ptr", "ptr"], returns: "i32" } as const;
-  return dlopen("libc.so.6", {
-    getsockname: naming,
-    getpeername: naming,
-    getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },
-    setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
-    shutdown: { args: ["i32", "i32"], returns: "i32" },
-  }).symbols;
-}
+const SOCKET_CALLS = ["getsockname", "getpeername", "getsockopt", "setsockopt", "shutdown"] as const;
 
-let libc: ReturnType<typeof loadLibc> | undefined;
+let libc: LibcCalls<(typeof SOCKET_CALLS)[number]> | undefined;
 
 let hasOptions = process.platform === "linux";
 
@@ -77,7 +68,7 @@ function socketOption(
   const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
   if (!hasOptions || typeof descriptor !== "number") return false;
   try {
-    libc ??= loadLibc();
+    libc ??= loadLibc(SOCKET_CALLS);
     if (call === "set") return libc.setsockopt(descriptor, level, option, value, value.byteLength) === 0;
     return libc.getsockopt(descriptor, level, option, value, Uint32Array.of(value.byteLength)) === 0;
   } catch {
@@ -107,7 +98,7 @@ export function sinceLastSentMs(socket: object): number | undefined {
 
 /** The connections that others have made to this port. Throws if the C library cannot be called. */
 export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] {
-  libc ??= loadLibc();
+  libc ??= loadLibc(SOCKET_CALLS);
   const { getsockname, getpeername, shutdown } = libc;
   const [name, size] = [Buffer.alloc(SOCKADDR_BYTES), new Uint32Array(1)];
   /**

@@ -1,8 +1,8 @@
 /** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
-import { dlopen } from "bun:ffi";
 import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
+import { loadLibc } from "../../adapters/runtime/libc.ts";
 import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
 import { median } from "./figures.ts";
@@ -118,17 +118,16 @@ export async function flushFileSystem(dir: string): Promise<void> {
 
 /** Removes a directory's files from the page cache, except for pages that are mapped or not yet flushed. */
 export function evictFromCache(dir: string): void {
-  const libc = dlopen("libc.so.6", { posix_fadvise: { args: ["i32", "i64", "i64", "i32"], returns: "i32" } });
+  const libc = loadLibc(["posix_fadvise"]);
   for (const entry of readdirSync(dir, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     try {
       const file = openSync(join(entry.parentPath, entry.name), "r");
-      const errno = libc.symbols.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+      const errno = libc.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
       closeSync(file);
       if (errno !== 0) throw new Error(`${entry.name} could not be removed from the page cache: error ${errno}`);
     } catch (error) {
       if (systemCodeOf(error) !== "ENOENT") throw error; // a running server may delete files
     }
   }
-  libc.close();
 }

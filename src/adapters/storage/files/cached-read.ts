@@ -3,6 +3,7 @@
  * with the thread pool, that saves four thread switches, and leaves the bytes in the cache of the CPU core that uses them next.
  */
 import { closeSync, constants, openSync } from "node:fs";
+import { loadLibc, tryLoadLibc } from "../../runtime/libc.ts";
 import { systemCode } from "./file-failure.ts";
 
 const RWF_NOWAIT = 8;
@@ -14,20 +15,16 @@ const BEYOND_ANY_FILE = 2 ** 40;
 type ReadNoWait = (file: number, target: Uint8Array, start: number) => number;
 
 export function loadReadNoWait(): ReadNoWait | undefined {
-  if (process.platform !== "linux") return undefined;
-  try {
-    const { dlopen, ptr }: typeof import("bun:ffi") = require("bun:ffi");
-    const { preadv2 } = dlopen("libc.so.6", { preadv2: { args: ["i32", "ptr", "i32", "i64", "i32"], returns: "i32" } }).symbols;
-    const iovec = new BigUint64Array(2);
-    return (file, target, start) => {
-      // The engine may move a small array until its `buffer` has been asked for.
-      iovec[0] = BigInt(ptr(target.buffer) + target.byteOffset);
-      iovec[1] = BigInt(target.length);
-      return preadv2(file, iovec, 1, start, RWF_NOWAIT);
-    };
-  } catch {
-    return undefined; // another C library
-  }
+  const preadv2 = tryLoadLibc(["preadv2"])?.preadv2;
+  if (preadv2 === undefined) return undefined;
+  const { ptr }: typeof import("bun:ffi") = require("bun:ffi");
+  const iovec = new BigUint64Array(2);
+  return (file, target, start) => {
+    // The engine may move a small array until its `buffer` has been asked for.
+    iovec[0] = BigInt(ptr(target.buffer) + target.byteOffset);
+    iovec[1] = BigInt(target.length);
+    return preadv2(file, iovec, 1, start, RWF_NOWAIT);
+  };
 }
 
 /** Whether the bytes from `start` up to `end` are in the page cache. */
@@ -38,13 +35,7 @@ type IsResident = (file: number, start: number, end: number) => boolean;
  * function only if `loadReadNoWait` has succeeded.
  */
 export function loadIsResident(): IsResident {
-  const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-  const libc = dlopen("libc.so.6", {
-    getpagesize: { returns: "i32" },
-    mmap: { args: ["i64", "u64", "i32", "i32", "i32", "i64"], returns: "i64" },
-    mincore: { args: ["i64", "u64", "ptr"], returns: "i32" },
-    munmap: { args: ["i64", "u64"], returns: "i32" },
-  }).symbols;
+  const libc = loadLibc(["getpagesize", "mmap", "mincore", "munmap"]);
   const pageBytes = libc.getpagesize();
   return (file, start, end) => {
     const first = start - (start % pageBytes);

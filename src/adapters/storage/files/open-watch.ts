@@ -1,6 +1,7 @@
 /** Reports when any process on this machine opens or closes a file. This uses Linux's inotify, with one instance per process. */
 import { constants } from "node:fs";
 import { dirname } from "node:path";
+import { tryLoadLibc } from "../../runtime/libc.ts";
 
 /** "overflow" means that the kernel has dropped events. */
 export type OpenEvent = "open" | "close" | "overflow";
@@ -25,25 +26,15 @@ const listeners = new Set<{ readonly watch: number; readonly listener?: Listener
 const events = Buffer.alloc(4096);
 
 function openInotify(): Inotify | undefined {
-  if (process.platform !== "linux") return undefined;
-  try {
-    const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-    const libc = dlopen("libc.so.6", {
-      inotify_init1: { args: ["i32"], returns: "i32" },
-      inotify_add_watch: { args: ["i32", "ptr", "u32"], returns: "i32" },
-      inotify_rm_watch: { args: ["i32", "i32"], returns: "i32" },
-      read: { args: ["i32", "ptr", "u64"], returns: "i32" },
-    }).symbols;
-    const instance = libc.inotify_init1(constants.O_NONBLOCK | IN_CLOEXEC);
-    if (instance < 0) return undefined;
-    return {
-      add: (path) => libc.inotify_add_watch(instance, Buffer.from(`${path}\0`), IN_OPEN | IN_CLOSE),
-      remove: (watch) => void libc.inotify_rm_watch(instance, watch),
-      read: (target) => libc.read(instance, target, target.length),
-    };
-  } catch {
-    return undefined; // another C library
-  }
+  const libc = tryLoadLibc(["inotify_init1", "inotify_add_watch", "inotify_rm_watch", "read"]);
+  if (libc === undefined) return undefined;
+  const instance = libc.inotify_init1(constants.O_NONBLOCK | IN_CLOEXEC);
+  if (instance < 0) return undefined;
+  return {
+    add: (path) => libc.inotify_add_watch(instance, Buffer.from(`${path}\0`), IN_OPEN | IN_CLOSE),
+    remove: (watch) => void libc.inotify_rm_watch(instance, watch),
+    read: (target) => libc.read(instance, target, target.length),
+  };
 }
 
 /** Returns a function that ends the watch, or undefined if the file cannot be watched. Only `pollOpens` calls the listener. */

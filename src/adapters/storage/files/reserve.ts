@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { codeOf } from "../../../core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
+import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { diskSpace } from "./disk-space.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
 import { watchDisk } from "./same-disk.ts";
@@ -97,18 +98,9 @@ function allocate(file: number, sizeBytes: number): void {
   }
 }
 
-function loadLibc() {
-  const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-  return dlopen("libc.so.6", { fallocate: { args: ["i32", "i32", "i64", "i64"], returns: "i32" } }).symbols;
-}
-
-let libc: ReturnType<typeof loadLibc> | undefined;
+let libc: LibcCalls<"fallocate"> | undefined;
 
 function fallocate(file: number, sizeBytes: number): boolean {
-  try {
-    libc ??= loadLibc();
-  } catch {
-    return false; // this system has no GNU C library
-  }
-  return libc.fallocate(file, 0, 0, sizeBytes) === 0;
+  libc ??= tryLoadLibc(["fallocate"]);
+  return libc?.fallocate(file, 0, 0, sizeBytes) === 0;
 }

@@ -5,6 +5,7 @@
  */
 import { closeSync, constants } from "node:fs";
 import type { ReadResident } from "../../../core/ports.ts";
+import { tryLoadLibc } from "../../runtime/libc.ts";
 import { loadIsResident, loadReadNoWait } from "./cached-read.ts";
 
 const SYS_OPENAT2 = 437;
@@ -12,21 +13,10 @@ const AT_FDCWD = -100;
 const O_CLOEXEC = 0x80000;
 const RESOLVE_CACHED = 0x20n;
 
-function loadLibc() {
-  try {
-    const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-    return dlopen("libc.so.6", {
-      syscall: { args: ["i64", "i64", "ptr", "ptr", "u64"], returns: "i32" },
-    }).symbols;
-  } catch {
-    return undefined; // another C library
-  }
-}
-
 /** Returns undefined unless this is Linux 5.12 or later, and the process may call `openat2`. */
 export function residentReader(): ReadResident | undefined {
   const read = loadReadNoWait();
-  const libc = read && loadLibc();
+  const libc = read && tryLoadLibc(["syscall"]);
   if (read === undefined || libc === undefined) return undefined;
   const open = (path: string, flags: number): number => {
     const how = BigUint64Array.of(BigInt(constants.O_RDONLY | constants.O_NONBLOCK | O_CLOEXEC | flags), 0n, RESOLVE_CACHED);

@@ -13,6 +13,7 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import { budgeted } from "../../../core/base/memory/memory-budget.ts";
 import { MIB } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
+import { tryLoadLibc } from "../../runtime/libc.ts";
 import { LOCAL_BYTES_MIN } from "./bulk-wire.ts";
 import type { HttpReply, HttpRequest } from "./connections.ts";
 
@@ -38,13 +39,8 @@ type CreateMemfd = (name: string) => number;
 
 function loadCreateMemfd(): CreateMemfd {
   const MFD_CLOEXEC = 1;
-  try {
-    const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-    const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
-    return (name) => symbols.memfd_create(Buffer.from(`${name}\0`), MFD_CLOEXEC);
-  } catch {
-    return () => -1;
-  }
+  const libc = tryLoadLibc(["memfd_create"]);
+  return (name) => libc?.memfd_create(Buffer.from(`${name}\0`), MFD_CLOEXEC) ?? -1;
 }
 
 /** The client's side. It reuses its files, because new pages would cost more than the copy. */

@@ -1,27 +1,16 @@
-/** The calls of the C library that Bun does not offer. Numbers and layouts are those of Linux on x64 and arm64. */
-import { dlopen, ptr, read } from "bun:ffi";
+/** The system calls of a FUSE mount. Numbers and layouts are those of Linux on x64 and arm64. */
+import { ptr, read } from "bun:ffi";
 import { constants } from "node:os";
+import { type LibcCalls, loadLibc } from "../../../adapters/runtime/libc.ts";
 
-/** `read` and `recvmsg` return 64 bits, but never more than fits into 32. */
-function load() {
-  return dlopen("libc.so.6", {
-    socketpair: { args: ["i32", "i32", "i32", "ptr"], returns: "i32" },
-    recvmsg: { args: ["i32", "ptr", "i32"], returns: "i32" },
-    mount: { args: ["ptr", "ptr", "ptr", "u64", "ptr"], returns: "i32" },
-    umount2: { args: ["ptr", "i32"], returns: "i32" },
-    fcntl: { args: ["i32", "i32", "i32"], returns: "i32" },
-    poll: { args: ["ptr", "u64", "i32"], returns: "i32" },
-    read: { args: ["i32", "ptr", "u64"], returns: "i32" },
-    setsid: { args: [], returns: "i32" },
-    __errno_location: { args: [], returns: "ptr" },
-  }).symbols;
-}
+const CALLS = ["socketpair", "recvmsg", "mount", "umount2", "fcntl", "poll", "read", "setsid", "__errno_location"] as const;
+type Libc = LibcCalls<(typeof CALLS)[number]>;
 
-let loaded: ReturnType<typeof load> | undefined;
+let loaded: Libc | undefined;
 
 /** Loads glibc on first use, because other systems have no libc.so.6. */
-function libc(): ReturnType<typeof load> {
-  loaded ??= load();
+function libc(): Libc {
+  loaded ??= loadLibc(CALLS);
   return loaded;
 }
 
