@@ -1,6 +1,7 @@
 /** Decides which saved versions of one file are written, given the versions that the store has. Pure. */
 
 import { isDeepStrictEqual } from "node:util";
+import { unreachable } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
@@ -29,6 +30,15 @@ export interface FilePlan {
   readonly skippedVersions: number;
 }
 
+/** How the file in the store relates to the saved one. `current` is the version that was current in the backup. */
+type FileState =
+  /** The store has no version of the file, or only those that an interrupted restore has written. */
+  | { readonly kind: "unfinished"; readonly remaining: readonly Step[] }
+  | { readonly kind: "deleted-in-backup" }
+  | { readonly kind: "deleted-in-store"; readonly current: SavedVersion }
+  | { readonly kind: "same"; readonly current: SavedVersion; readonly top: Version }
+  | { readonly kind: "different"; readonly current: SavedVersion; readonly difference: string };
+
 /** `stored` are all versions in the store, newest first, and `settings` are those of their bucket. */
 export function planFile(
   { path, versions }: Line,
@@ -37,33 +47,79 @@ export function planFile(
   overwrite: boolean,
   nowMs: number,
 ): FilePlan {
-  const known = new Set(
-    stored.flatMap((one) => [ownId(storedId(one)), ...originsIn(one.headers).map(({ versionId }) => versionId)]),
-  );
-  const plan = (steps: readonly Step[], difference?: string): FilePlan => {
-    const written = new Set(steps.map(({ version }) => version));
-    const skipped = versions.slice(0, -1).filter((one) => one.kind !== "deleted" && !written.has(one) && !known.has(ownId(one)));
-    return { steps, difference, skippedVersions: skipped.length };
-  };
+  const storedIds = idsOf(stored);
+  const state = classifyFile(versions, stored, storedIds, settings, nowMs);
+  const action = actionFor(state, path, overwrite);
+  return { ...action, skippedVersions: countSkipped(versions, action.steps, storedIds) };
+}
+
+function classifyFile(
+  versions: readonly SavedVersion[],
+  stored: readonly Version[],
+  storedIds: ReadonlySet<string>,
+  settings: BucketSettings,
+  nowMs: number,
+): FileState {
   const history = historySteps(versions, settings);
   const [top] = stored;
-  if (top === undefined) return plan(history);
+  if (top === undefined) return { kind: "unfinished", remaining: history };
   const remaining = remainingSteps(history, stored);
-  if (remaining.length > 0 && !remaining.some(({ version }) => known.has(ownId(version)))) return plan(remaining);
+  // If the store has one of the later versions, the restored one was put on top of it, and no restore was interrupted.
+  const hasLaterVersion = remaining.some(({ version }) => storedIds.has(ownId(version)));
+  if (remaining.length > 0 && !hasLaterVersion) return { kind: "unfinished", remaining };
+
   const current = versions.at(-1);
-  if (current === undefined || current.kind === "deleted") return plan([]);
+  if (current === undefined || current.kind === "deleted") return { kind: "deleted-in-backup" };
+  if (top.tombstone) return { kind: "deleted-in-store", current };
+  if (!isSame(top, current)) return { kind: "different", current, difference: "differs from the backup" };
   const lockLoss = settings.objectLock && lostLock(top, current, nowMs);
-  const difference = isSame(top, current) ? lockLoss : "differs from the backup";
-  if (difference === undefined) return current.sizeBytes === 0 ? plan([]) : { ...plan([]), repair: repairOf(top, current) };
-  // With its old time, the version would make the one below it count as replaced long ago, and retention would discard that.
-  if (top.tombstone || overwrite) return plan([{ version: current, keepsTime: false }]);
-  return plan([], !isMarker(path) || current.sizeBytes > 0 ? difference : undefined);
+  if (lockLoss !== undefined) return { kind: "different", current, difference: lockLoss };
+  return { kind: "same", current, top };
+}
+
+function actionFor(state: FileState, path: string, overwrite: boolean): Omit<FilePlan, "skippedVersions"> {
+  switch (state.kind) {
+    case "unfinished":
+      return { steps: state.remaining };
+    case "deleted-in-backup":
+      // A restore never deletes a file that somebody else has written, not even with `overwrite`.
+      return { steps: [] };
+    case "deleted-in-store":
+      return { steps: [stepOnTop(state.current)] };
+    case "same":
+      // An empty file has no content that could be damaged.
+      if (state.current.sizeBytes === 0) return { steps: [] };
+      return { steps: [], repair: repairOf(state.top, state.current) };
+    case "different": {
+      if (overwrite) return { steps: [stepOnTop(state.current)] };
+      const isDirectory = isMarker(path) && state.current.sizeBytes === 0;
+      return isDirectory ? { steps: [] } : { steps: [], difference: state.difference };
+    }
+    default:
+      return unreachable(state);
+  }
+}
+
+/** With its old time, the version would make the one below it count as replaced long ago, and retention would discard that. */
+function stepOnTop(version: SavedVersion): Step {
+  return { version, keepsTime: false };
+}
+
+/** The IDs that these versions have in the store, and those that they had before they were restored or imported. */
+function idsOf(stored: readonly Version[]): ReadonlySet<string> {
+  return new Set(stored.flatMap((one) => [ownId(storedId(one)), ...originsIn(one.headers).map(({ versionId }) => versionId)]));
+}
+
+/** Counts the older saved versions with content that the store neither has nor gets. */
+function countSkipped(versions: readonly SavedVersion[], steps: readonly Step[], storedIds: ReadonlySet<string>): number {
+  const written = new Set(steps.map(({ version }) => version));
+  return versions.slice(0, -1).filter((one) => one.kind !== "deleted" && !written.has(one) && !storedIds.has(ownId(one))).length;
 }
 
 /** A repair changes only the content. A lock that was added since the backup stays, and a withdrawn ACL does not return. */
 function repairOf(stored: Version, saved: SavedVersion): Step {
   const { modifiedAtMs, modifiedNs, headers } = stored;
-  return { version: { ...saved, modifiedAtMs, modifiedNs, headers: { ...headers, etag: etagOf(stored) } }, keepsTime: false };
+  return stepOnTop({ ...saved, modifiedAtMs, modifiedNs, headers: { ...headers, etag: etagOf(stored) } });
 }
 
 function lostLock(stored: Version, saved: SavedVersion, nowMs: number): string | undefined {
