@@ -15,7 +15,7 @@ const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const target = "/mnt/usb";
 const local = (day: number, hours: number, minutes = 0) => new Date(2026, 0, day, hours, minutes).getTime();
 
-async function scheduled() {
+async function scheduled({ runMs = 20_000 } = {}) {
   const cluster = new MemoryCluster();
   const { runtime } = cluster;
   const client = await cluster.client();
@@ -27,10 +27,17 @@ async function scheduled() {
     const { signal } = stopping;
     const backUp = async () => {
       runs.push(name);
-      await pause(runtime.timers, 20_000, signal);
+      await pause(runtime.timers, runMs, signal);
       return signal.aborted ? "interrupted" : problem;
     };
-    const running = new BackupSchedule(client, runtime, { target, at, signal, backUp, say: (text) => said.push(text) }).run();
+    const running = new BackupSchedule(client, runtime, {
+      target,
+      at,
+      keepMs: 365 * DAY,
+      signal,
+      backUp,
+      say: (text) => said.push(text),
+    }).run();
     return () => {
       stopping.abort();
       return cluster.until(running);
@@ -48,6 +55,13 @@ test("a server confirms its schedule once, when it starts", async () => {
   start("a");
   await wait(2 * MINUTE);
   expect(said.filter((text) => text.startsWith("scheduled"))).toEqual([`scheduled daily at ${at}, to ${target}`]);
+});
+
+test("a schedule records its period, so that a run by hand does not expire generations sooner", async () => {
+  const { cluster, client, start, wait } = await scheduled();
+  start("a");
+  await wait(5_000);
+  expect((await cluster.until(readTarget(client, target))).schedule.keepMs).toBe(365 * DAY);
 });
 
 test("the doctor shows a schedule only while a server has it", async () => {
@@ -69,6 +83,13 @@ test("three machines with the same schedule make one backup", async () => {
   await wait(2 * MINUTE);
   expect(runs).toHaveLength(1);
   expect(await status()).toMatchObject([{ target, successAtMs: expect.any(Number), problem: null }]);
+});
+
+test("no other machine tries again while a slow backup is still running", async () => {
+  const { runs, start, wait } = await scheduled({ runMs: HOUR });
+  for (const name of ["a", "b"]) start(name);
+  await wait(7 * MINUTE);
+  expect(runs).toHaveLength(1);
 });
 
 test("a failure is reported, and another machine makes the next attempt", async () => {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { runBackupProcess } from "../../../src/host/backup-schedule/backup-process.ts";
 import { reportingProgress, STALLED } from "../../../src/host/backup-schedule/stall.ts";
 import { LONG } from "../../support/long.ts";
-import { MemoryTarget } from "../backup/save/site.ts";
+import { MemoryTarget } from "../backup/save/memory-target.ts";
 
 const { signal } = new AbortController();
 const run = (script: string, stallMs: number) =>

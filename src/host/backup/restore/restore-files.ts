@@ -4,7 +4,7 @@ import type { VersionId } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
-import { codeOf, ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
+import { assert, codeOf, ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
@@ -151,6 +151,7 @@ export class FileRestore {
     const { repair, difference, skippedVersions, ...plan } = this.#plan(line, path, stored);
     const isDamaged = repair !== undefined && (await this.#damageOf(path, stored[0])) !== undefined;
     const steps = isDamaged ? [repair] : plan.steps;
+    assert(difference === undefined || steps.length === 0, "a file that is reported as left alone is not written");
     const counts = this.#counts;
     const one = isMarker(path) ? 0 : 1;
     let top = stored[0] && storedId(stored[0]);

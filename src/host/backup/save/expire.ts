@@ -1,6 +1,6 @@
 /** Deletes old generations, and then the lists and packs that no remaining generation names. */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { assert, QdfsError } from "../../../core/base/errors.ts";
 import type { Backup } from "../format/backup.ts";
 import { DAMAGED, GENERATION_NAME, GENERATIONS, type Generation, LIST_NAME, LISTS, PACK_ID, PACKS } from "../format/records.ts";
 import { readRetention } from "../format/retention.ts";
@@ -78,6 +78,11 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
       deletedBytes += sizeBytes;
     }
   }
+  assert(kept.has(newest.name), "the newest generation never expires");
+  const mayExpire = completeCount >= GENERATIONS_MIN && typeof rule.keepMs === "number";
+  assert(mayExpire || kept.size === names.length, "a generation expires only after a period, and if enough complete ones stay");
+  const needed = new Set([...Array.from(kept, (name) => GENERATIONS + name), ...Array.from(usedPacks, (id) => PACKS + id)]);
+  assert(!unused.some((name) => needed.has(name)), "no remaining generation and none of its packs counts as unused");
   // A signal or a failed renewal can end the lock at any time.
   const deleteFile = async (name: string): Promise<void> => {
     lock.requireHeld();

@@ -7,7 +7,7 @@ import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import * as v from "valibot";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { ignoreFailure, QdfsError, withDetails } from "../../../core/base/errors.ts";
+import { assert, ignoreFailure, QdfsError, withDetails } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
 import { concernsAllFiles, systemCodeOf } from "../../local/local-failure.ts";
@@ -139,6 +139,7 @@ export class BackupLock {
 
 /** Deletes a lock that nobody holds any more. @throws QdfsError of the target */
 export async function deleteLock(target: Target, name: string): Promise<void> {
+  assert(LOCK_NAME.test(name), "only a lock is deleted as a lock");
   try {
     await target.delete(name);
   } catch (error) {

@@ -15,7 +15,7 @@ import { RemoteBucket } from "../../../frontends/s3/import/remote-bucket.ts";
 import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
 import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
 import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";
-import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile, type TargetRules } from "./target.ts";
+import { assertDeletable, type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile, type TargetRules } from "./target.ts";
 
 /** A request may take two minutes, and as long as its body needs on a very slow line. */
 const TIMEOUT_BASE_MS = 2 * 60_000;
@@ -86,6 +86,7 @@ export class BucketTarget implements Target {
   }
 
   async delete(name: string): Promise<void> {
+    assertDeletable(name);
     try {
       await this.#change("DELETE", this.#pathOf(name), `${this.address}/${name}`);
     } catch (error) {

@@ -7,7 +7,7 @@ import { NewFile } from "../../../adapters/storage/files/new-file.ts";
 import { QdfsError, withDetails } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
-import { type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFile } from "./target.ts";
+import { assertDeletable, type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFile } from "./target.ts";
 
 /** The root of a newly formatted disk has this directory, which only root can read. */
 const LOST_AND_FOUND = "lost+found";
@@ -86,6 +86,7 @@ export class DirectoryTarget implements Target {
   }
 
   async delete(name: string): Promise<void> {
+    assertDeletable(name);
     await this.#at(name, async (path) => {
       await unlink(path).catch(ignoring("ENOENT"));
       await this.#flush(dirname(path)).catch(ignoring("ENOENT"));

@@ -1,5 +1,5 @@
 /** The place that holds a backup: a local directory, or a prefix in an S3 bucket. Names are relative to it, and use "/". */
-import { QdfsError } from "../../../core/base/errors.ts";
+import { assert, QdfsError } from "../../../core/base/errors.ts";
 
 export interface TargetFile {
   readonly name: string;
@@ -44,10 +44,15 @@ export interface Target {
   get(name: string, range?: ByteRange): Promise<Buffer | undefined>;
   /** Yields all files below a folder, in any order. `folder` ends with "/", or is "" for the whole target. */
   list(folder: string): AsyncIterable<TargetFile>;
-  /** Deletes a file durably, if it exists. */
+  /** Deletes a file durably, if it exists. The file must be in a folder. */
   delete(name: string): Promise<void>;
   /** Call this after a put, whose answer shows some of the rules. A directory has none. */
   rules?(): Promise<TargetRules | undefined>;
+}
+
+/** The files at the top, such as the header with the key, are never deleted. An empty name would even mean the whole bucket. */
+export function assertDeletable(name: string): void {
+  assert(name.includes("/"), "only files in the folders of a backup are deleted");
 }
 
 /** The file that makes a target a backup. */

@@ -1,6 +1,17 @@
-/** Targets that are full, mistyped, or owned by another user. */
+/** Targets that are full, mistyped, unmounted or owned by another user, and what a directory keeps when a file changes. */
 import { expect, test } from "bun:test";
-import { chownSync, readdirSync } from "node:fs";
+import {
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { locateTarget } from "../../../../src/cli/transfers/backup-target.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
@@ -9,8 +20,10 @@ import { DAMAGED, HEADER_FILE } from "../../../../src/host/backup/format/records
 import { BackupLock } from "../../../../src/host/backup/save/lock.ts";
 import { DirectoryTarget } from "../../../../src/host/backup/target/directory-target.ts";
 import { asLocalFailure } from "../../../../src/host/local/local-failure.ts";
+import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
-import { MemoryTarget, openSite } from "./site.ts";
+import { MemoryTarget, NO_TIMERS } from "./memory-target.ts";
+import { openSite } from "./site.ts";
 
 const temporary = temporaryDirs();
 
@@ -25,12 +38,53 @@ test.if(process.geteuid() === 0)("root reads the backup of another user, but add
   expect(readdirSync(dir).sort()).toEqual([HEADER_FILE, "own"].sort());
 });
 
+test("a put that fails leaves the file as it was", async () => {
+  const [dir, name] = [temporary(), "x".repeat(250)]; // the name of the temporary file is too long
+  writeFileSync(join(dir, name), "old");
+  const code = await codeFrom(new DirectoryTarget(dir).put(name, Buffer.from("new")));
+  expect([code, readdirSync(dir)]).toEqual(["LOCAL_FILE", [name]]);
+  expect(readFileSync(join(dir, name), "utf8")).toBe("old");
+});
+
+test("a deletion removes the folder of a generation's lists once it is empty, and never a top folder", async () => {
+  const target = new DirectoryTarget(temporary());
+  const names = ["lists/a/1", "lists/a/2", "lists/b/1", "locks/1"];
+  for (const name of names) await target.put(name, Buffer.from("x"));
+  for (const name of names.slice(1)) await target.delete(name);
+  expect(readdirSync(target.address, { recursive: true }).sort()).toEqual(["lists", "lists/a", "lists/a/1", "locks"]);
+});
+
+test("no caller can delete the header of a backup", async () => {
+  const { target } = await Backup.create(new DirectoryTarget(temporary()), undefined);
+  expect([await codeFrom(target.delete(HEADER_FILE)), readdirSync(target.address)]).toEqual([
+    expect.stringContaining("only files in the folders"),
+    [HEADER_FILE],
+  ]);
+});
+
+const OTHER_DISK = "/dev/shm";
+const hasOtherDisk = existsSync(OTHER_DISK) && statSync(OTHER_DISK).dev !== statSync(tmpdir()).dev;
+
+test.if(hasOtherDisk)("nothing is written once the path leads to another disk (needs /dev/shm)", async () => {
+  const [path, other] = [join(temporary(), "backup"), mkdtempSync(join(OTHER_DISK, "qdfs-"))];
+  try {
+    const target = new DirectoryTarget(path);
+    await target.create();
+    await Backup.create(target, undefined);
+    rmSync(path, { recursive: true });
+    symlinkSync(other, path);
+    expect([await codeFrom(target.put("a", Buffer.from("x"))), readdirSync(other)]).toEqual(["LOCAL_FILE", []]);
+  } finally {
+    rmSync(other, { recursive: true });
+  }
+});
+
 test("a disk without a free block can be locked, by one run at a time", async () => {
   const target = new MemoryTarget();
   const put = target.put.bind(target);
   const full = asLocalFailure(Object.assign(new Error(), { code: "ENOSPC" }), "lock");
   target.put = (name, bytes) => (bytes.length > 0 ? Promise.reject(full) : put(name, bytes));
-  const [first, second] = [1, 2].map(() => new BackupLock(target, { after: () => () => {}, soon() {} }));
+  const [first, second] = [1, 2].map(() => new BackupLock(target, NO_TIMERS));
   await first.holding(async () => {
     await expect(second.holding(async () => {})).rejects.toThrow("another backup is writing");
     await first.confirm();

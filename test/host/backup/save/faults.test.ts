@@ -10,7 +10,8 @@ import { expireOnly } from "../../../../src/host/backup/save/expire.ts";
 import { BackupLock, LAPSE_MS } from "../../../../src/host/backup/save/lock.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
-import { MemoryTarget, openSite } from "./site.ts";
+import { MemoryTarget } from "./memory-target.ts";
+import { openSite } from "./site.ts";
 
 const temporary = temporaryDirs();
 

@@ -62,7 +62,8 @@ test("the period outlasts an interruption, a jump of a clock and the loss of its
   expect([(await expire()).expiredGenerations, (await expire(0)).expiredGenerations]).toEqual([0, 2]);
   expect((await readRetention(backup, undefined)).keepMs).toBe(DAY);
   target.files.delete("retention");
-  for (let run = 0; run < 2; run++) expect((await save(NO_FLAG)).heldBack).toContain("lost or damaged");
+  for (let run = 0; run < 2; run++)
+    expect(await save(NO_FLAG)).toMatchObject({ expiredGenerations: 0, heldBack: expect.stringContaining("lost or damaged") });
   expect(await save({ keepMs: 0 })).toMatchObject({ expiredGenerations: 3, heldBack: null });
 });
 
@@ -102,7 +103,7 @@ test("a pin names its buckets and is released alone, and an exemption lasts unti
   await save({ exempts: ["/c/", "/d/"] });
   await remove("a", "b", "c");
   await put("/e/file", "y");
-  expect((await save()).generation.pins[0].why.match(/\/.\//g).sort()).toEqual(["/a/", "/b/", "/e/"]);
+  expect((await save()).generation.pins[0]?.why.match(/\/.\//g).sort()).toEqual(["/a/", "/b/", "/e/"]);
   await put("/e/file", "z");
   expect(pinned(await save())).toEqual([1]);
   await remove("d");

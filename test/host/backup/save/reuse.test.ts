@@ -9,7 +9,8 @@ import { PackUsage } from "../../../../src/host/backup/save/pack-usage.ts";
 import { PieceTable } from "../../../../src/host/backup/save/piece-table.ts";
 import { LONG } from "../../../support/long.ts";
 import { codeFrom } from "../../../support/refusal.ts";
-import { MemoryTarget, openSite } from "./site.ts";
+import { MemoryTarget } from "./memory-target.ts";
+import { openSite } from "./site.ts";
 
 const MIB = 2 ** 20;
 

@@ -140,26 +140,23 @@ test.if(LONG)("a version that is deleted during the run does not take its file o
   expect(await site.contents()).toMatchObject({ "/photos/a": ["2"] });
 });
 
-test.if(LONG)(
-  "after a restore of the cluster no stamp counts, and the last generation is pinned until it is confirmed",
-  async () => {
-    const site = await openSite();
-    await site.put("/a", "a");
-    const { name } = (await site.save()).generation;
-    const map = { ...site.client.map, restoredBy: "another" };
-    Object.defineProperty(site.client, "map", { value: map });
-    site.intercept("refreshMap", async () => map);
-    const confirm = site.intercept("status", async (status) => ({
-      ...(await status()),
-      raised: [{ alarm: { kind: "restored" } }],
-    }));
-    const reads = site.watch("versions");
-    for (const accepts of [false, true])
-      expect((await site.save({ accepts })).generation.pins).toMatchObject([{ generation: name }]);
-    confirm();
-    expect([reads, (await site.save()).generation.pins]).toEqual([["/a"], []]);
-  },
-);
+test("after a restore of the cluster no stamp counts, and the last generation is pinned until it is confirmed", async () => {
+  const site = await openSite();
+  await site.put("/a", "a");
+  const { name } = (await site.save()).generation;
+  const map = { ...site.client.map, restoredBy: "another" };
+  Object.defineProperty(site.client, "map", { value: map });
+  site.intercept("refreshMap", async () => map);
+  const confirm = site.intercept("status", async (status) => ({
+    ...(await status()),
+    raised: [{ alarm: { kind: "restored" } }],
+  }));
+  const reads = site.watch("versions");
+  for (const accepts of [false, true])
+    expect((await site.save({ accepts })).generation.pins).toMatchObject([{ generation: name }]);
+  confirm();
+  expect([reads, (await site.save()).generation.pins]).toEqual([["/a"], []]);
+});
 
 test.if(LONG)("chunks of any size become whole pieces, and only those of a lost pack are saved again", async () => {
   const site = await openSite({ shape: { chunkSizeBytes: 3 * MIB } });

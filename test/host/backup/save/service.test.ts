@@ -22,8 +22,8 @@ const LISTING = `<ListBucketResult><IsTruncated>false</IsTruncated>
 
 const refusal = (status, code, more = "") => [status, `<Error><Code>${code}</Code>${more}</Error>`];
 
-function targetAt({ endpoint, accessKey = "key", secretKey = "secret" }) {
-  const place = { endpoint: new URL(endpoint), bucket: "safe", prefix: "", region: "us-east-1" };
+function targetAt({ endpoint, accessKey = "key", secretKey = "secret", prefix = "" }) {
+  const place = { endpoint: new URL(endpoint), bucket: "safe", prefix, region: "us-east-1" };
   return new BucketTarget({ ...place, accessKey, secretKey, runtime: WITHOUT_PAUSES });
 }
 
@@ -44,7 +44,7 @@ test.each([200, 404, 416])(
   "a proxy's page with the status %d is neither a file, nor its absence, nor a change",
   async (status) => {
     using target = await answering([status, "<html>Sign in</html>", { "content-type": "text/html" }]);
-    const calls = [target.get("a"), target.get("a", RANGE), target.put("a", BYTES), target.delete("a")];
+    const calls = [target.get("a"), target.get("a", RANGE), target.put("a", BYTES), target.delete("packs/a")];
     expect(await Promise.all(calls.map(codeFrom))).toEqual(Array(4).fill("NODE_UNREACHABLE"));
   },
 );
@@ -81,6 +81,23 @@ test("a put survives passing failures, and shows versioning to a key that may no
   using target = await answering(...failures, [200, "", { "x-amz-version-id": "1" }], refusal(403, "AccessDenied"));
   await target.put("a", BYTES);
   expect(await target.rules()).toEqual({ keepsVersions: true, deletesByAge: false });
+});
+
+test("a target lists and deletes only below its own prefix", async () => {
+  const requests = [];
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch({ method, url }) {
+      const { pathname, searchParams } = new URL(url);
+      requests.push(`${method} ${searchParams.get("prefix") ?? pathname}`);
+      return new Response(method === "GET" ? LISTING.replace("<Key>", `<Key>${searchParams.get("prefix")}`) : null);
+    },
+  });
+  const target = targetAt({ endpoint: server.url.href, prefix: "nightly" });
+  await Array.fromAsync(target.list("packs/"));
+  await target.delete("packs/a");
+  expect(requests).toEqual(["GET nightly/packs/", "DELETE /safe/nightly/packs/a"]);
 });
 
 test("a redirect names the host and the region", async () => {

@@ -5,45 +5,10 @@ import { Backup } from "../../../../src/host/backup/format/backup.ts";
 import { BackupLock } from "../../../../src/host/backup/save/lock.ts";
 import { saveStore } from "../../../../src/host/backup/save/save.ts";
 import { verifyBackup } from "../../../../src/host/backup/save/verify.ts";
-import type { Target } from "../../../../src/host/backup/target/target.ts";
 import { MemoryCluster } from "../../../datanode/memory-cluster.ts";
-
-export class MemoryTarget implements Target {
-  readonly address = "http://backups.test/store";
-  files = new Map<string, { bytes: Buffer; modifiedAtMs: number }>();
-  nowMs = 0;
-  /** Wraps every operation, so that a test can fail or delay it. */
-  around = async (_what: string, operation) => operation();
-
-  async create() {}
-
-  put(name, bytes) {
-    return this.around(`put ${name}`, () => void this.files.set(name, { bytes: Buffer.from(bytes), modifiedAtMs: this.nowMs }));
-  }
-
-  get(name, range?) {
-    return this.around(`get ${name}`, () => {
-      const bytes = this.files.get(name)?.bytes;
-      return bytes && Buffer.from(range ? bytes.subarray(range.offset, range.offset + range.length) : bytes);
-    });
-  }
-
-  async *list(folder) {
-    const listed = (name) => ({ name, ...this.files.get(name), sizeBytes: this.files.get(name).bytes.length });
-    yield* await this.around(`list ${folder}`, () => this.names(folder).reverse().map(listed));
-  }
-
-  delete(name) {
-    return this.around(`delete ${name}`, () => void this.files.delete(name));
-  }
-
-  names(folder: string): string[] {
-    return [...this.files.keys()].filter((name) => name.startsWith(folder));
-  }
-}
+import { MemoryTarget, NO_TIMERS } from "./memory-target.ts";
 
 const progress = { advance() {}, spare() {}, expect() {} };
-const NO_TIMERS = { after: () => () => {}, soon() {} };
 
 export async function openSite({ keyFile = undefined, shape = {} } = {}) {
   await warmUpChecksums(32);
