@@ -1,5 +1,6 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
+import { BACKUP_PART_BUGS } from "./planted-backup-bugs.ts";
 import type { PartBug } from "./planted-bug.ts";
 import { CACHE_PART_BUGS } from "./planted-cache-bugs.ts";
 import { CLAIM_PART_BUGS } from "./planted-claim-bugs.ts";
@@ -572,6 +573,7 @@ export const PART_BUGS: readonly PartBug[] = [
     ],
     test: "test/datanode/cluster.test.ts",
   },
+  ...BACKUP_PART_BUGS,
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
   ...CLAIM_PART_BUGS,
