@@ -1,6 +1,6 @@
 /**
- * Declares the calls of the C library that Bun does not offer, with the types that they have on Linux on x64 and arm64. Nothing is
- * loaded on import, because other systems have no libc.so.6, and because Node.js, which runs the npm package, has no `bun:ffi`.
+ * Declares the calls of the C library that Bun does not offer, with the types that they have on Linux on x64 and arm64.
+ * Nothing is loaded on import, because other systems have no libc.so.6, and Node.js, which runs the library, has no `bun:ffi`.
  */
 import type { ConvertFns } from "bun:ffi";
 
