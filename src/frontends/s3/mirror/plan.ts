@@ -3,10 +3,11 @@
  * has discarded. Each copied version records its origin, which is its ID and time at the source. Pure.
  */
 import type { FileVersion } from "../../../client/types.ts";
+import { unreachable } from "../../../core/base/errors.ts";
 import { LOCK, mayRelock, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
 import { originIn, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
 import type { RemoteObject } from "../import/listing.ts";
-import { matcher, timeOf, unseenVersions } from "../import/matching.ts";
+import { type Matcher, matcher, timeOf, unseenVersions } from "../import/matching.ts";
 
 type Headers = FileVersion["headers"];
 
@@ -27,22 +28,65 @@ export function originTimeOf({ headers }: FileVersion): number | undefined {
   return origin && (timeOf(origin) ?? 0);
 }
 
+/** How the target's object relates to the source's. `newer` has the source's versions that it has yet to get, oldest first. */
+type Relation =
+  /** The source has no version of the object, not even a delete marker. */
+  | { readonly kind: "gone" }
+  | { readonly kind: "up-to-date" }
+  /** The source has moved on, so `newer` ends with its current version. */
+  | { readonly kind: "behind"; readonly newer: readonly RemoteObject[]; readonly current: RemoteObject }
+  /** The source has returned to an earlier version, which is not among `newer`. */
+  | {
+      readonly kind: "gone-back";
+      readonly newer: readonly RemoteObject[];
+      readonly current: RemoteObject;
+      /** The source's current version has an earlier time than the newest version of the target. */
+      readonly isOlder: boolean;
+    };
+
 /** `versions`: those of the source, oldest first. `stored`: those of the target, newest first, down to the first that matches. */
 export function planFor(versions: readonly RemoteObject[], stored: readonly FileVersion[]): Plan {
   const [top] = stored;
+  // The target can lose only an object that it has, and that is not deleted.
   const isLive = top !== undefined && !top.tombstone;
-  const latest = versions.at(-1);
-  if (latest === undefined) return { missing: [], removes: isLive, isLoss: isLive };
+  const relation = classify(versions, stored);
+  switch (relation.kind) {
+    case "gone":
+      return { missing: [], removes: isLive, isLoss: isLive };
+    case "up-to-date":
+      return { missing: [], removes: false, isLoss: false };
+    case "behind":
+      return { missing: relation.newer, removes: false, isLoss: isLive && relation.current.isDeleteMarker === true };
+    case "gone-back": {
+      // Versions can only be appended, so the source's current version is stored on top of the newer ones.
+      const { newer, current, isOlder } = relation;
+      const isLoss = isLive && (isOlder || current.isDeleteMarker === true);
+      return { missing: [...newer, current], removes: false, isLoss, setBack: new Set([current]) };
+    }
+    default:
+      return unreachable(relation);
+  }
+}
+
+function classify(versions: readonly RemoteObject[], stored: readonly FileVersion[]): Relation {
+  const current = versions.at(-1);
+  if (current === undefined) return { kind: "gone" };
   const indexOf = matcher(versions);
   const { later, isCurrent } = unseenVersions(versions, stored, indexOf);
-  const times = stored.map((version) => timeOf(versions[indexOf(version)] ?? {}) ?? originTimeOf(version));
-  const newestMs = times.find((atMs) => atMs !== undefined) ?? 0;
+  const newestMs = newestTimeMs(versions, stored, indexOf);
+  const isOlder = (version: RemoteObject): boolean => (timeOf(version) ?? newestMs) < newestMs;
   // Older versions are not fetched, because the target's own rules may have discarded them.
-  const missing = later.filter((version) => (timeOf(version) ?? newestMs) >= newestMs);
-  const setBack = new Set(missing.at(-1) !== latest && (missing.length > 0 || !isCurrent) ? [latest] : []);
-  missing.push(...setBack);
-  const isBack = latest.isDeleteMarker || (timeOf(latest) ?? newestMs) < newestMs;
-  return { missing, removes: false, isLoss: isLive && missing.length > 0 && isBack, setBack };
+  const newer = later.filter((version) => !isOlder(version));
+  if (newer.length === 0 && isCurrent) return { kind: "up-to-date" };
+  if (newer.at(-1) === current) return { kind: "behind", newer, current };
+  return { kind: "gone-back", newer, current, isOlder: isOlder(current) };
+}
+
+/** The time, by the source's clock, of the newest version that the target has from there. It is 0 if the target has none. */
+function newestTimeMs(versions: readonly RemoteObject[], stored: readonly FileVersion[], indexOf: Matcher): number {
+  // A source that was restored or moved may list a version with another time than the one that was recorded here.
+  const times = stored.map((version) => timeOf(versions[indexOf(version)] ?? {}) ?? originTimeOf(version));
+  return times.find((atMs) => atMs !== undefined) ?? 0;
 }
 
 /** The source's versions with content that are not among `stored`. */
