@@ -3,9 +3,10 @@ import { existsSync, readdirSync, realpathSync, rmdirSync, unlinkSync } from "no
 import { dirname, join, relative } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
-import { QdfsError, withDetails } from "../../core/base/errors.ts";
+import { assert, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { asLocalFailure, isMissing, systemCodeOf } from "../local/local-failure.ts";
+import { isLocalName } from "../local/local-tree.ts";
 import { bucketsIn, hasObject, hasRunSince, isModifiedSince } from "./directory.ts";
 import { type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
 import { type DoneRecord, SYSTEM } from "./move-record.ts";
@@ -46,6 +47,7 @@ export interface Removed {
  */
 export async function removeCopied(parts: RemoveParts): Promise<Removed> {
   const { root, inventory, record, client, pace } = parts;
+  assert(record.cluster === client.map.clusterId, "MinIO's files are compared only with the cluster that has their copy");
   requireMinioStopped(root);
   const records: Item[] = [];
   const counts = { deletedObjects: 0, keptObjects: 0, withoutCopy: 0, fetched: 0 };
@@ -122,6 +124,8 @@ function removeIfUnchanged({ root, record }: RemoveParts, item: Item): boolean {
 
 /** False for a directory that is not empty. */
 function remove(root: string, file: string, call: (file: string) => void): boolean {
+  const name = relative(root, file);
+  assert(name !== "" && isLocalName(name), "--remove-minio deletes only what is below MinIO's directory");
   try {
     call(file);
     return true;

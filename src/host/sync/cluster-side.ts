@@ -2,7 +2,7 @@ import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
 import { notArrived } from "../../client/files/preconditions.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
-import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
@@ -239,8 +239,11 @@ export class ClusterSide implements TreeSide {
     } else await this.#client.amend(location, id, headerChanges(properties), { by });
   }
 
-  async remove({ location, kind, version }: TreeItem): Promise<boolean> {
-    const ifVersion = version === undefined ? undefined : { version };
+  async remove({ name, location, kind, version }: TreeItem): Promise<boolean> {
+    assert(name !== "", "the root of a tree is never deleted");
+    assert(this.#options.moment === undefined, "a tree of the past is read-only");
+    assert(version !== undefined, "a sync deletes only the version that it has listed");
+    const ifVersion = { version };
     await this.#client.remove(kind === "directory" ? markerOf(location) : location, { ifVersion, by: author() });
     return true;
   }

@@ -1,5 +1,6 @@
 import { lstatSync, statSync } from "node:fs";
 import { readlink, rm, rmdir } from "node:fs/promises";
+import { assert } from "../../core/base/errors.ts";
 import { directoriesAbove } from "../../core/base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { Aliases, aliasFailure, splitName } from "../local/aliases.ts";
@@ -191,6 +192,9 @@ export class LocalSide implements TreeSide {
   }
 
   async remove({ name, location, kind, sizeBytes, modifiedAtMs }: TreeItem): Promise<boolean> {
+    assert(name !== "", "the root of a tree is never deleted");
+    assert(this.#options.named === undefined, "a tree of named files is read-only");
+    assert(this.#options.follow !== true, "nothing is deleted in a tree whose symbolic links may lead out of it");
     this.#tree.unlockAbove(name);
     try {
       const now = itemAt(location, name, false);

@@ -4,7 +4,7 @@
  */
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { typedName } from "../../core/base/path.ts";
 import { directoriesAbove } from "../../core/base/register-name.ts";
@@ -198,6 +198,8 @@ async function mirror(job: Job): Promise<void> {
 /** Deletes the target's items that the source lacks. Directories are deleted last, when they are empty. */
 async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
   const { target, options, writer, report } = job;
+  assert(options.delete === true, "a copy between trees deletes only if it was asked to");
+  assert(report.batch.failed === 0, "a sync begins to delete only after everything has been copied");
   if (options.dryRun && !(await target.exists())) return; // a real run has created it by now
   const remove = (item: TreeItem) =>
     report.batch.guard(item.location, async () => {

@@ -1,6 +1,7 @@
 /** Moves the directory of a stopped SuperNode. The calls are asynchronous, so that a slow disk does not block the machine. */
 import { cp, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { assert } from "../../../core/base/errors.ts";
 import { asDataDirFailure, SUPER } from "../up-directory.ts";
 import type { Directory, ServerDirectory } from "./directories.ts";
 
@@ -27,6 +28,7 @@ export async function findSetAside({ root }: Directory): Promise<string | undefi
  * @throws QdfsError
  */
 export async function moveSuperNode(from: ServerDirectory, to: ServerDirectory): Promise<void> {
+  assert(from.path !== to.path, "a SuperNode moves only to another directory, because its old one is deleted");
   const copy = `${to.path}.copy`;
   try {
     if (to.identity !== undefined) await setAside(to);
