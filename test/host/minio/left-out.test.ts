@@ -74,9 +74,9 @@ test.if(LONG)("only recorded keys are fetched, and none that was written or dele
   expect(await until(site.fetch(true))).toMatchObject({ copied: 111, skipped: 5 });
   expect([await site.state(), site.source.reads]).toEqual(["pending", 0]);
   expect(await until(site.fetch())).toMatchObject({ copied: 111, skipped: 5, failures: [] });
-  for (const key of ["deleted", "both", "dir/a", "unrecorded"]) expect(await site.contents(key)).toEqual([]);
-  for (const key of ["written", "renamed"]) expect(await site.contents(key)).toEqual(["new"]);
-  for (const key of ["dir2", many[109]]) expect(await site.contents(key)).toEqual(["old"]);
+  for (const key of ["deleted", "both", "dir/a", "unrecorded"]) expect(await site.contents(key)).toStrictEqual([]);
+  for (const key of ["written", "renamed"]) expect(await site.contents(key)).toStrictEqual(["new"]);
+  for (const key of ["dir2", many[109]]) expect(await site.contents(key)).toStrictEqual(["old"]);
   expect([await site.state(), (await until(site.fetch())).copied]).toEqual(["fetched", 0]);
 });
 
@@ -110,10 +110,10 @@ test.if(LONG)("an interrupted fetch resumes despite lifecycle rules, and two fet
   expect(await site.until(codeFrom(site.client.put(pathOf("a"), NEW, { ifVersion: { version: 3 } })))).toBe("WRONG_STATE");
   await site.until(site.client.put(pathOf("expires"), NEW));
   site.passMonths();
-  expect(await site.contents("expires")).toEqual(["new", undefined]);
+  expect(await site.contents("expires")).toStrictEqual(["new", undefined]);
   site.source.onRequest = async () => {};
   await site.until(Promise.all([site.fetch(), site.fetch()]));
-  expect(await site.contents("a")).toEqual(versions);
+  expect(await site.contents("a")).toStrictEqual(versions);
 });
 
 test("an object that is missing or has an unreadable version stays in the record, until its bucket is deleted", async () => {
@@ -123,7 +123,7 @@ test("an object that is missing or has an unreadable version stays in the record
   site.source.read = (object, work) =>
     object.sizeBytes === 2 ? Promise.reject(new QdfsError("CORRUPT", "")) : read(object, work);
   expect((await site.until(site.fetch())).failures.sort()).toEqual(["/photos/damaged CORRUPT", "/photos/missing NOT_FOUND"]);
-  expect([await site.state(), await site.contents("damaged")]).toEqual(["pending", []]);
+  expect([await site.state(), await site.contents("damaged")]).toStrictEqual(["pending", []]);
   expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeDefined();
   await site.until(site.buckets.remove(BUCKET, ""));
   expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeUndefined();
@@ -175,7 +175,7 @@ test("reads and conditional writes say that an object is left out, until it is f
     expect(await until(attempt().catch((error) => error.details))).toMatchObject({ leftOut: true });
   expect(await until(isFetched(client, path))).toBe(false);
   await until(fetch());
-  expect([await contents("a"), await contents("replaced")]).toEqual([["old"], ["new"]]);
+  expect([await contents("a"), await contents("replaced")]).toStrictEqual([["old"], ["new"]]);
   expect([await until(isFetched(client, path)), await until(isFetched(client, pathOf("replaced")))]).toEqual([true, false]);
 });
 

@@ -22,8 +22,8 @@ for (const hasFeed of [true, false])
       if (when === "between two runs") await site.start(options);
       site.wait(20_000);
       expect((await until(site.mirrors.state("photos"))).failed.map(({ key }) => key)).toEqual(["a"]);
-      expect(await site.contents("a")).toEqual(["original", "changed"]);
-      expect(await site.contents("b")).toEqual(["original", undefined, "original"]);
+      expect(await site.contents("a")).toStrictEqual(["original", "changed"]);
+      expect(await site.contents("b")).toStrictEqual(["original", undefined, "original"]);
       await until(client.remove("/photos/a"));
       site.wait(10_000);
       expect((await until(site.mirrors.state("photos"))).failed).toEqual([]);

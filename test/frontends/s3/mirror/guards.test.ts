@@ -41,8 +41,8 @@ for (const hasFeed of [true, false])
       }
       site.wait(2 * EVERY_MS);
     }
-    expect(mirror.outcome?.message).toMatch(/2\d of 24 objects were deleted or set back/);
-    expect(await site.contents("key-23")).toEqual(["old", "encrypted"]);
+    expect(mirror.outcome?.message ?? "").toMatch(/2\d of 24 objects were deleted or set back/);
+    expect(await site.contents("key-23")).toStrictEqual(["old", "encrypted"]);
     await site.start({ accepts: true });
     await site.caughtUp();
     site.source.write("key-0.locked");
@@ -78,8 +78,8 @@ for (const [when, [before, after, request]] of Object.entries(RESTORES))
       Object.assign(source, after).restart();
     };
     site.wait(2 * EVERY_MS);
-    expect(site.mirror.outcome?.message).toContain("restored from a snapshot");
-    expect(await site.contents("key-1")).toEqual(["old"]);
+    expect(site.mirror.outcome?.message ?? "").toContain("restored from a snapshot");
+    expect(await site.contents("key-1")).toStrictEqual(["old"]);
     await site.start({ accepts: true });
     await site.caughtUp();
     source.write("key-0");
@@ -94,7 +94,7 @@ test("a restore from before the upgrade of the source does not stop the mirror",
   await site.caughtUp();
   site.source.write("key-0");
   await site.caughtUp();
-  expect(await site.contents("key-0")).toEqual(["old", undefined]);
+  expect(await site.contents("key-0")).toStrictEqual(["old", undefined]);
 });
 
 test("what the key may not read shows in status, doctor, the metrics and verify, and is copied once it may", async () => {

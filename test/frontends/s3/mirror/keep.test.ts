@@ -43,11 +43,11 @@ test.if(LONG)("every content stays for 30 days, whatever the retention says, and
   const beforeMs = site.runtime.clock.wallMs() - 1;
   await site.receive("a", contents);
   await site.passDays(29);
-  expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents, ["text", undefined]]);
+  expect([await site.contents("a"), await site.contents("deleted")]).toStrictEqual([contents, ["text", undefined]]);
   expect(await site.until(site.client.versionAtTime(`/${BUCKET}/a`, beforeMs))).toEqual({ version: undefined, isDropped: false });
   expect(await site.status()).toMatchObject({ hasVersions: false, keepMs: 30 * DAY_MS });
   await site.passDays(2);
-  expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents.slice(-2), []]);
+  expect([await site.contents("a"), await site.contents("deleted")]).toStrictEqual([contents.slice(-2), []]);
 });
 
 test.if(LONG)("lifecycle rules wait for --keep, which counts from the arrival of the next version", async () => {
@@ -60,9 +60,9 @@ test.if(LONG)("lifecycle rules wait for --keep, which counts from the arrival of
   await site.until(site.buckets.change(BUCKET, () => ({ lifecycle: DISCARD_ALL }), ""));
   site.source.discard("a", 0);
   await site.passDays(2);
-  expect(await site.contents("a")).toEqual(contents);
+  expect(await site.contents("a")).toStrictEqual(contents);
   await site.passDays(2);
-  expect(await site.contents("a")).toEqual(contents.slice(-1));
+  expect(await site.contents("a")).toStrictEqual(contents.slice(-1));
 });
 
 test.if(LONG)("a copy with versioning keeps its versions beyond --keep", async () => {
@@ -72,7 +72,7 @@ test.if(LONG)("a copy with versioning keeps its versions beyond --keep", async (
   await site.until(site.mirrors.end(BUCKET, ""));
   await site.until(site.buckets.setVersioning(BUCKET, false, ""));
   await site.passDays(40);
-  expect(await site.contents("a")).toEqual(["one", "two", undefined]);
+  expect(await site.contents("a")).toStrictEqual(["one", "two", undefined]);
 });
 
 test.if(LONG)("the guarantee outlasts the end of the mirror, but does not cover later writes", async () => {
@@ -87,10 +87,10 @@ test.if(LONG)("the guarantee outlasts the end of the mirror, but does not cover 
   await site.passDays(29);
   expect(await codeOf(buckets.change(BUCKET, () => ({ hasNoTrash: true }), ""))).toBe("InvalidBucketState");
   expect(await codeOf(buckets.remove(BUCKET, ""))).toBe("BucketNotEmpty");
-  expect(await site.contents("a")).toEqual(["one", "two", "four", undefined]);
+  expect(await site.contents("a")).toStrictEqual(["one", "two", "four", undefined]);
   await site.passDays(2);
   site.wait(60_000);
-  expect([await site.contents("a"), await codeOf(buckets.remove(BUCKET, ""))]).toEqual([[], undefined]);
+  expect([await site.contents("a"), await codeOf(buckets.remove(BUCKET, ""))]).toStrictEqual([[], undefined]);
 });
 
 test("a full copy stops its mirror, drops nothing, and goes on when there is room", async () => {
@@ -113,7 +113,7 @@ test("a full copy stops its mirror, drops nothing, and goes on when there is roo
   files.bytesMax = bytesMax;
   await site.caughtUp();
   site.wait(5_000);
-  expect([await site.contents("a"), await site.findings()]).toEqual([["one", "two", "three", "four"], []]);
+  expect([await site.contents("a"), await site.findings()]).toStrictEqual([["one", "two", "three", "four"], []]);
 });
 
 test("a mirror of an earlier release keeps its retention and store level until --keep is set, which is remembered", async () => {
@@ -131,7 +131,7 @@ test("a mirror of an earlier release keeps its retention and store level until -
     site.wait(3_000);
   }
   await site.receive("a", ["four"]);
-  expect(await site.contents("a")).toEqual(["two", "three", "four"]);
+  expect(await site.contents("a")).toStrictEqual(["two", "three", "four"]);
   expect([await site.findings(), (await site.status()).keepMs, site.cluster.superNode.map.storeLevel]).toEqual([[], DAY_MS, 3]);
 });
 
@@ -154,7 +154,7 @@ test("a copy that is deleted while its mirror runs gets its --keep again", async
   await site.until(site.buckets.remove(BUCKET, ""));
   site.wait(65_000);
   await site.receive("a", ["one", "two", "three"]);
-  expect([await site.contents("a"), (await site.status()).keepMs]).toEqual([["one", "two", "three"], DAY_MS]);
+  expect([await site.contents("a"), (await site.status()).keepMs]).toStrictEqual([["one", "two", "three"], DAY_MS]);
 });
 
 test("an overwrite that the source backdates does not change what the copy had at an earlier time", async () => {
@@ -168,7 +168,7 @@ test("an overwrite that the source backdates does not change what the copy had a
   site.source.objects.get("a")[0].atMs = atMs + 1;
   await site.caughtUp();
   expect(await site.until(site.client.versionAt(`/${BUCKET}/a`, beforeMs))).toMatchObject({ version: 1 });
-  expect([await site.contents("a"), await site.differences()]).toEqual([["good", "bad"], {}]);
+  expect([await site.contents("a"), await site.differences()]).toStrictEqual([["good", "bad"], {}]);
 });
 
 test.each([false, true])("a copy's window opens when it is complete, and outlasts the mirror; own: %p", async (isOwn) => {

@@ -64,7 +64,7 @@ for (const how of [{ skewMs: -5_000 }, { skewMs: 5_000 }, { tellsOrigins: false 
     site.source.write("a", "three");
     await site.start({ accepts: true });
     await site.caughtUp();
-    expect(await site.contents("a")).toEqual(["one", undefined, "one", "two", "one", "three"]);
+    expect(await site.contents("a")).toStrictEqual(["one", undefined, "one", "two", "one", "three"]);
     expect([site.source.reads, await site.differences()]).toEqual([1, {}]);
     expect(idsOf((await site.versions("a"))[2])).toEqual(expect.arrayContaining(["new2", "id3"]));
   });
@@ -80,15 +80,15 @@ for (const hasVersions of [true, false])
     await restoreSource(site, ["a", "b", "c"]);
     site.source.write("c", "failback");
     await putHere(site, "late", "only here");
-    expect((await outcomeOf(site, { beginsAgain: true })).message).toContain('"/photos/late" was written after');
+    expect((await outcomeOf(site, { beginsAgain: true }))?.message ?? "").toContain('"/photos/late" was written after');
     await site.start({ beginsAgain: true, accepts: true });
     await site.caughtUp();
     const expected = { a: ["first"], b: ["failover"], c: ["failover", "failback"], late: ["only here", undefined] };
-    for (const [key, contents] of Object.entries(expected)) expect(await site.contents(key)).toEqual(contents);
+    for (const [key, contents] of Object.entries(expected)) expect(await site.contents(key)).toStrictEqual(contents);
     expect(await site.differences()).toEqual({});
     // A service manager starts the same command again after the next failover.
     await site.until(site.mirrors.end(BUCKET, ""));
-    expect((await outcomeOf(site, { beginsAgain: true, accepts: true })).message).toContain("its mirror has ended");
+    expect((await outcomeOf(site, { beginsAgain: true, accepts: true }))?.message ?? "").toContain("its mirror has ended");
   });
 
 test("a bucket becomes a copy of its former copy only if that mirror has ended, and the bucket is named", async () => {
@@ -107,7 +107,7 @@ test("a bucket becomes a copy of its former copy only if that mirror has ended, 
   site.source.mirror = { ...mirror, ancestors: [{ clusterId: "third", bucket: BUCKET }, ...mirror.ancestors] };
   site.source.write("a", "in a loop");
   site.wait(7_000); // a problem is stored when the lease is next renewed
-  expect([await site.contents("a"), (await site.status()).problem]).toEqual([
+  expect([await site.contents("a"), (await site.status()).problem]).toStrictEqual([
     ["original"],
     expect.stringContaining("is a copy of"),
   ]);
@@ -123,7 +123,7 @@ test("a repair fetches a version that has reached the source after a newer one, 
   for (let round = 0; round < 2; round += 1) {
     await site.until(site.mirrors.repair(BUCKET, ""));
     site.wait(8_000);
-    expect([await site.contents("a"), await site.differences()]).toEqual([["newer", "earlier", "newer"], {}]);
+    expect([await site.contents("a"), await site.differences()]).toStrictEqual([["newer", "earlier", "newer"], {}]);
   }
 });
 

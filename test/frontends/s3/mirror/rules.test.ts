@@ -44,7 +44,7 @@ test("versions and delete markers keep their order, times and tags", async () =>
   for (const content of [undefined, "four", "five"]) site.source.write("a", content);
   site.source.amend("a", -2, { "x-amz-tagging": "is=changed" });
   await site.caughtUp();
-  expect(await site.contents("a")).toEqual(["one", undefined, undefined, "two", "three", undefined, "four", "five"]);
+  expect(await site.contents("a")).toStrictEqual(["one", undefined, undefined, "two", "three", undefined, "four", "five"]);
   const versions = await site.versions("a");
   expect(versions.map(({ writtenAtMs }) => writtenAtMs)).toEqual(site.source.objects.get("a").map(({ atMs }) => atMs));
   expect(versions.flatMap(({ headers }) => headers["x-amz-tagging"] ?? [])).toEqual(["is=one", "is=two", "is=changed"]);
@@ -61,10 +61,10 @@ for (const hasFeed of [true, false])
     const status = await site.status();
     expect(status).toMatchObject({ failedCount: 1, failed: [{ key: "bad", why: "Access Denied" }] });
     expect(status.completeAtMs).toBeLessThanOrEqual(writtenAtMs);
-    expect([await site.contents("good"), await findingsOf(site)]).toEqual([["new"], ["mirror-failing"]]);
+    expect([await site.contents("good"), await findingsOf(site)]).toStrictEqual([["new"], ["mirror-failing"]]);
     site.source.unreadable.clear();
     await site.caughtUp();
-    expect(await site.contents("bad")).toEqual(["new"]);
+    expect(await site.contents("bad")).toStrictEqual(["new"]);
   });
 
 test("1: failed keys for which the register has no room hold back the time, until a full pass has copied them", async () => {
@@ -112,7 +112,7 @@ test("1: without a feed, the time is that at which the last pass began", async (
     writtenAtMs = site.runtime.clock.wallMs();
   };
   site.wait(3 * EVERY_MS);
-  expect(await site.contents("key-0")).toEqual(["old"]);
+  expect(await site.contents("key-0")).toStrictEqual(["old"]);
   expect((await site.status()).completeAtMs).toBeWithin(writtenAtMs - 1_000, writtenAtMs);
 });
 
@@ -131,7 +131,7 @@ test("2: versions that the source discards stay, and locks only get stronger", a
   source.discard("b", 0);
   source.amend("locked", 0, lock("GOVERNANCE", 1, "OFF"));
   await site.caughtUp();
-  expect([await site.contents("a"), await site.contents("b")]).toEqual([
+  expect([await site.contents("a"), await site.contents("b")]).toStrictEqual([
     ["old", "new", "old"],
     ["old", undefined],
   ]);
@@ -147,12 +147,12 @@ test("2: without versioning, a deleted object goes to the trash as of now; later
   const deletedAtMs = site.runtime.clock.wallMs();
   site.source.write("a");
   await site.caughtUp();
-  expect(await site.contents("a")).toEqual(["old", undefined]);
+  expect(await site.contents("a")).toStrictEqual(["old", undefined]);
   expect((await site.versions("a"))[1].writtenAtMs).toBeGreaterThanOrEqual(deletedAtMs);
   site.source.hasVersions = true;
   for (const content of keysUpTo(15)) site.source.write("b", content);
   await site.caughtUp();
-  expect(await site.contents("b")).toEqual(keysUpTo(15));
+  expect(await site.contents("b")).toStrictEqual(keysUpTo(15));
 });
 
 test("2: a version that the source takes back counts as replaced now, so a rule for old versions does not discard it", async () => {
@@ -164,7 +164,7 @@ test("2: a version that the source takes back counts as replaced now, so a rule 
   const discardedAtMs = site.runtime.clock.wallMs();
   site.source.discard("a", 1);
   await site.caughtUp();
-  expect(await site.contents("a")).toEqual(["old", "wanted", "old"]);
+  expect(await site.contents("a")).toStrictEqual(["old", "wanted", "old"]);
   expect((await site.versions("a"))[2].writtenAtMs).toBeGreaterThanOrEqual(discardedAtMs);
   expect(await site.differences()).toEqual({});
 });
@@ -190,7 +190,7 @@ test("2 and 3: the source's rules are disabled, no current object expires, and d
   source.discard("a", 2);
   source.restart();
   await site.caughtUp();
-  expect([await site.contents("a"), await site.contents("b")]).toEqual([["three", "two"], [undefined]]);
+  expect([await site.contents("a"), await site.contents("b")]).toStrictEqual([["three", "two"], [undefined]]);
   expect(await site.differences()).toEqual({});
 });
 
@@ -203,7 +203,7 @@ test("4: an object that was written at the copy is reported, and neither overwri
   for (const [key, content] of [["a", "new"], ["b"], ["c", "new"]]) site.source.write(key, content);
   site.wait(8_000);
   expect((await site.status()).failed.map(({ key }) => key).sort()).toEqual(["a", "b", "c"]);
-  for (const key of ["a", "b", "c"]) expect(await site.contents(key)).toEqual(["old", "here"]);
+  for (const key of ["a", "b", "c"]) expect(await site.contents(key)).toStrictEqual(["old", "here"]);
   site.source.onRequest = async () => {};
   for (const key of ["a", "b", "c"]) await site.until(site.client.remove(`/${BUCKET}/${key}`));
   await site.caughtUp();
@@ -222,11 +222,11 @@ test("5: a mirror that wakes up after its end changes nothing, and does not begi
   };
   site.source.write("a", "new");
   site.wait(10_000);
-  expect([site.mirror.outcome, await site.contents("a")]).toEqual(["ended", ["old", undefined]]);
+  expect([site.mirror.outcome, await site.contents("a")]).toStrictEqual(["ended", ["old", undefined]]);
   expect((await site.until(site.buckets.requireCurrent(BUCKET))).copyOf).toBeUndefined();
   const [inServer, byHand] = [await site.start(), await site.start({ beginsAgain: true })];
   site.wait(3_000);
-  expect([inServer.outcome, byHand.outcome.code]).toEqual(["ended", "WRONG_STATE"]);
+  expect([inServer.outcome, byHand.outcome?.code]).toEqual(["ended", "WRONG_STATE"]);
 });
 
 test("5: of two mirrors one works, and the other takes over when it dies", async () => {
@@ -237,7 +237,7 @@ test("5: of two mirrors one works, and the other takes over when it dies", async
   site.mirror.kill();
   site.source.write("a", "two");
   await site.caughtUp();
-  expect([await site.contents("a"), site.source.reads]).toEqual([["one", "two"], 2]);
+  expect([await site.contents("a"), site.source.reads]).toStrictEqual([["one", "two"], 2]);
 });
 
 test("6: a mirror begins in a bucket that an import has filled, but not beside other objects, and not in its source", async () => {
@@ -259,7 +259,7 @@ test("6: a mirror begins in a bucket that an import has filled, but not beside o
   expect([await outcome(), client.map.storeLevel ?? 0, await site.status()]).toEqual(["WRONG_STATE", 0, undefined]);
   await site.until(client.remove(`/${BUCKET}/own`));
   expect(await outcome()).toBeUndefined();
-  expect([await site.contents("a"), await site.differences()]).toEqual([["imported"], {}]);
+  expect([await site.contents("a"), await site.differences()]).toStrictEqual([["imported"], {}]);
   source.address = "http://elsewhere.test/photos";
   expect(await outcome()).toBe("WRONG_STATE");
 });
@@ -272,7 +272,7 @@ test("6: a mirror does not begin in an imported bucket that clients have written
   await site.until(site.client.remove(`/${BUCKET}/deleted`));
   const refused = await site.start();
   site.wait(5_000);
-  expect([refused.outcome?.code, await site.contents("deleted")]).toEqual(["WRONG_STATE", ["imported", undefined]]);
+  expect([refused.outcome?.code, await site.contents("deleted")]).toStrictEqual(["WRONG_STATE", ["imported", undefined]]);
   // What the source has deleted since the import is no sign of a writer here.
   await site.until(site.client.remove(`/${BUCKET}/changed`));
   await importBucket(site, { times: true });
@@ -310,12 +310,12 @@ for (const [what, happen] of Object.entries(ACCIDENTS))
     site.wait(4_000);
     const again = await site.start();
     site.wait(2_000);
-    expect([site.mirror.outcome.code, again.outcome.code, await findingsOf(site)]).toEqual([
+    expect([site.mirror.outcome?.code, again.outcome?.code, await findingsOf(site)]).toEqual([
       "WRONG_STATE",
       "WRONG_STATE",
       ["mirror-stopped"],
     ]);
-    expect(await site.contents("key-0")).toEqual(["old", "new"]);
+    expect(await site.contents("key-0")).toStrictEqual(["old", "new"]);
     await site.start({ accepts: true });
     await site.caughtUp();
     expect([await site.differences(), (await site.until(site.mirrors.state(BUCKET))).isAccepted]).toEqual([{}, undefined]);
@@ -326,14 +326,14 @@ test("7: the mirror stops if the feed reports that most objects are deleted", as
   const site = await following(keys, { hasVersions: false });
   for (const key of keys) site.source.write(key);
   site.wait(5_000);
-  expect([site.mirror.outcome.code, (await site.until(site.client.usage(`/${BUCKET}`))).files]).toEqual(["WRONG_STATE", 24]);
+  expect([site.mirror.outcome?.code, (await site.until(site.client.usage(`/${BUCKET}`))).files]).toEqual(["WRONG_STATE", 24]);
 });
 
 test("7: an object that the listing leaves out is not deleted", async () => {
   const site = await following(["a", "b"], { hasFeed: false, hasVersions: false });
   site.source.unlisted.add("a");
   site.wait(2 * EVERY_MS);
-  expect([await site.contents("a"), (await site.status()).failedCount]).toEqual([["old"], 1]);
+  expect([await site.contents("a"), (await site.status()).failedCount]).toStrictEqual([["old"], 1]);
 });
 
 for (const hasFeed of [true, false])
@@ -393,5 +393,5 @@ test("a marker is kept while the source answers for its directory without listin
   const site = await following(["d/"], { hasFeed: false, hasVersions: false });
   site.source.unlisted.add("d/");
   await site.caughtUp();
-  expect([await site.contents("d/"), await site.differences()]).toEqual([["old"], {}]);
+  expect([await site.contents("d/"), await site.differences()]).toStrictEqual([["old"], {}]);
 });

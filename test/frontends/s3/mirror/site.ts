@@ -1,4 +1,5 @@
 /** The copy's site in memory: a cluster on virtual time, and mirrors that tests start and kill. */
+import { expect } from "bun:test";
 import { warmUpChecksums } from "../../../../src/core/base/checksum.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { Mirrors } from "../../../../src/frontends/buckets/mirrors.ts";
@@ -57,13 +58,14 @@ export async function openSite({ hasVersions = true, hasFeed = true, seed = 1, s
         runtime.advance(1_000);
         if ((await site.status())?.completeAtMs >= nowMs) return;
       }
-      throw new Error(`the copy has not caught up: ${JSON.stringify(await site.status())}`);
+      const status = await site.status();
+      expect(status?.completeAtMs ?? 0, `the copy has not caught up: ${JSON.stringify(status)}`).toBeGreaterThanOrEqual(nowMs);
     },
     /** The versions of an object at the copy, oldest first. */
     async versions(key: string) {
       return (await cluster.until(Array.fromAsync(storedVersions({ client }, `/${BUCKET}/${key}`)))).toReversed();
     },
-    /** Their contents. Undefined stands for a deletion. */
+    /** Their contents. Undefined stands for a deletion. Compare them with `toStrictEqual`: `toEqual` ignores a last undefined. */
     async contents(key: string) {
       const read = async ({ version, tombstone }) =>
         tombstone ? undefined : Buffer.from((await client.read(`/${BUCKET}/${key}`, { version })).bytes).toString();
