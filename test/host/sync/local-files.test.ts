@@ -341,13 +341,15 @@ describe("a small local file is written", () => {
     expect([lstatSync(join(dir, "link")).isFile(), readFileSync(join(dir, "link"), "utf8")]).toEqual([true, "new"]);
   });
 
-  test("nowhere else: a directory, a missing directory and a device are LOCAL_FILE, and nothing is left behind", async () => {
+  test("nowhere else: a directory, a missing directory and a pipe are LOCAL_FILE, and nothing is left behind", async () => {
     const dir = temporaryDir();
-    for (const file of [dir, join(dir, "no/file"), "/dev/null"]) {
+    const pipe = join(temporaryDir(), "pipe");
+    expect(Bun.spawnSync(["mkfifo", pipe]).exitCode).toBe(0);
+    for (const file of [dir, join(dir, "no/file"), pipe]) {
       expect(await codeFrom((async () => writeSmallFile(inOld(file), Buffer.from("x"), facts))())).toBe("LOCAL_FILE");
     }
     expect(readdirSync(dir)).toEqual([]);
-    expect(statSync("/dev/null").isCharacterDevice()).toBe(true);
+    expect(statSync(pipe).isFIFO()).toBe(true);
   });
 });
 
