@@ -9,10 +9,13 @@ import { COPY_PART_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
+import { MINIO_PART_BUGS } from "./planted-minio-bugs.ts";
+import { MIRROR_PART_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_PART_BUGS } from "./planted-past-bugs.ts";
 import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
 import { SIGN_ON_PART_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
+import { SYNC_PART_BUGS } from "./planted-sync-bugs.ts";
 import { USER_PART_BUGS } from "./planted-user-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
@@ -584,6 +587,9 @@ export const PART_BUGS: readonly PartBug[] = [
   ...CLOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
+  ...MINIO_PART_BUGS,
+  ...SYNC_PART_BUGS,
+  ...MIRROR_PART_BUGS,
   ...RANGE_PART_BUGS,
   ...DIRECT_PART_BUGS,
   ...COPY_PART_BUGS,

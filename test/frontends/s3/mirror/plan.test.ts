@@ -1,6 +1,7 @@
 /** What a mirror adds to its copy of one object, for each way in which the copy can differ from the source. */
 import { expect, test } from "bun:test";
-import { planFor } from "../../../../src/frontends/s3/mirror/plan.ts";
+import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
+import { amendmentFor, planFor } from "../../../../src/frontends/s3/mirror/plan.ts";
 import { formatOrigin, UPLOAD } from "../../../../src/frontends/s3-protocol/attributes.ts";
 
 /** The name "v2" is a version from second 2, and "d3" is a delete marker from second 3. The version "u" has no time. */
@@ -49,4 +50,20 @@ test.each([
   const { missing, setBack, ...plan } = planFor(namesIn(source).map(atSource), namesIn(copy).map(atCopy).toReversed());
   const nothing = { missing: "", setBack: "", removes: false, isLoss: false };
   expect({ ...plan, missing: textOf(missing), setBack: textOf(setBack) }).toEqual({ ...nothing, ...expected });
+});
+
+const lock = (mode: string, second: number) => ({ [LOCK.MODE]: mode, [LOCK.UNTIL]: new Date(1_000 * second).toISOString() });
+
+test.each([
+  ["releases its hold", { [LOCK.HOLD]: "ON" }, { [LOCK.HOLD]: "OFF" }, {}],
+  ["shortens its retention", lock("GOVERNANCE", 5), lock("GOVERNANCE", 2), {}],
+  ["has a stricter but shorter retention", lock("GOVERNANCE", 5), lock("COMPLIANCE", 2), lock("COMPLIANCE", 5)],
+  [
+    "has a longer but weaker retention",
+    lock("COMPLIANCE", 5),
+    lock("GOVERNANCE", 9),
+    { [LOCK.UNTIL]: new Date(9_000).toISOString() },
+  ],
+])("the lock of the copy is not weakened when the source %s", (_, own, source, expected) => {
+  expect(amendmentFor(own, source, 1_000)).toEqual(expected);
 });

@@ -1,0 +1,241 @@
+/** Mistakes of `--remove-minio`, one for each guard of its deletions. */
+import type { PartBug } from "./planted-bug.ts";
+
+const REMOVE = "test/host/minio/remove.test.ts";
+
+export const MINIO_PART_BUGS: readonly PartBug[] = [
+  // Whether anything may be deleted.
+  {
+    name: "minio-removed-unasked",
+    wrong: "a server deletes MinIO's files without --remove-minio",
+    edits: [{ file: "src/cli/serve/minio-takeover.ts", find: "if (!this.#flags.removeMinio) return;", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-removed-at-first-start",
+    wrong: "--remove-minio is accepted before the copy is finished",
+    edits: [{ file: "src/host/minio/volume.ts", find: 'stored?.state !== "done" && removeMinio', replace: "false" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-other-cluster-trusted",
+    wrong: "the copies are looked for in a cluster that the move has not filled",
+    edits: [{ file: "src/host/minio/volume.ts", find: " || record.cluster !== client.map.clusterId", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-run-before-start-overlooked",
+    wrong: "a server starts although MinIO has run since the move",
+    edits: [
+      {
+        file: "src/host/minio/volume.ts",
+        find: 'if (stored?.state === "done") this.#requireNoRun(stored, ignoreMinio);',
+        replace: "",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-process-overlooked",
+    wrong: "files are deleted while a MinIO process serves them",
+    edits: [{ file: "src/host/minio/remove.ts", find: "requireMinioStopped(root);", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-run-after-start-overlooked",
+    wrong: "the removal continues after MinIO has written again",
+    edits: [{ file: "src/host/minio/remove.ts", find: "if (hasRunSince(root, record.minioRunMs))", replace: "if (false)" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-inventory-leads-out",
+    wrong: "a path of the inventory may lead out of MinIO's directory",
+    edits: [{ file: "src/host/minio/inventory.ts", find: '!["", ".", ".."].includes(name)', replace: 'name !== ""' }],
+    test: REMOVE,
+  },
+  // Which objects are deleted.
+  {
+    name: "minio-copy-unchecked",
+    wrong: "an object is deleted without a look at its copy",
+    edits: [{ file: "src/host/minio/remove.ts", find: "!(await isCopyIntact(client, item[0], object, pace))", replace: "false" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-missing-copy-accepted",
+    wrong: "an object that the cluster does not know counts as copied",
+    edits: [{ file: "src/host/minio/read-back.ts", find: "return isKnown;", replace: "return true;" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-copy-unread",
+    wrong: "the content of a copy is not read back",
+    edits: [
+      {
+        file: "src/host/minio/read-back.ts",
+        find: "if (originIn(headers) === undefined) continue;",
+        replace: "if (headers !== undefined) continue;",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-damaged-copy-accepted",
+    wrong: "a damaged copy counts as intact",
+    edits: [
+      {
+        file: "src/host/minio/read-back.ts",
+        find: 'codeOf(error) === "NOT_FOUND") return false;',
+        replace: 'codeOf(error) === "NOT_FOUND") return true;',
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-unreachable-copy-accepted",
+    wrong: "a copy counts as intact if the cluster cannot answer",
+    edits: [
+      { file: "src/host/minio/read-back.ts", find: "return false; throw error;", replace: "return false; return isKnown;" },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-changed-metadata-deleted",
+    wrong: "an object is deleted although its xl.meta has changed",
+    edits: [{ file: "src/host/minio/remove.ts", find: "object.checksum === checksum && ", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-changed-part-deleted",
+    wrong: "an object is deleted although one of its parts has changed",
+    edits: [{ file: "src/host/minio/remove.ts", find: " && parts.every(isSame)", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-linked-object-deleted",
+    wrong: "an object behind a symbolic link is deleted",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "[object.directory, ...new Set(parts.map(dirname))]",
+        replace: "parts.map(dirname)",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-linked-parts-deleted",
+    wrong: "parts behind a symbolic link are deleted",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "[object.directory, ...new Set(parts.map(dirname))]",
+        replace: "[object.directory]",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-late-change-overlooked",
+    wrong: "an object is not checked again after its copy was read",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "const object = unchanged(root, item); if (object === undefined) return false;",
+        replace: "const object = readObject(root, item[0]);",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-metadata-deleted-first",
+    wrong: "xl.meta is deleted before the parts that it names",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "for (const file of parts) remove",
+        replace: "for (const file of [join(object.directory, XL_META), ...parts]) remove",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-nested-object-deleted",
+    wrong: "an object takes with it the object below its directory",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "remove(root, join(object.directory, XL_META), unlinkSync);",
+        replace:
+          "for (const { path } of [...walk(root, item[0]), { path: item[0] }]) remove(root, join(root, path, XL_META), unlinkSync);",
+      },
+    ],
+    test: REMOVE,
+  },
+  // Which records and buckets are deleted.
+  {
+    name: "minio-bucket-deleted-early",
+    wrong: "a bucket's directory goes with its last object",
+    edits: [{ file: "src/host/minio/remove.ts", find: 'path.includes("/") && remove', replace: 'path !== "." && remove' }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-records-deleted-early",
+    wrong: "records are deleted before it is known whether objects stay",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "return void records.push(item);",
+        replace: "return void removeIfUnchanged(parts, item);",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-records-of-kept-objects-deleted",
+    wrong: "the records are deleted although objects stay",
+    edits: [{ file: "src/host/minio/remove.ts", find: "counts.keptObjects > 0 || ", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-records-of-left-out-deleted",
+    wrong: "the records are deleted although the move has left something out",
+    edits: [{ file: "src/host/minio/remove.ts", find: "|| record.leftOut > 0 ||", replace: "||" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-records-of-linked-bucket-deleted",
+    wrong: "the records are deleted although a bucket is a symbolic link",
+    edits: [{ file: "src/host/minio/remove.ts", find: " || buckets.some(({ isLink }) => isLink)", replace: "" }],
+    test: REMOVE,
+  },
+  {
+    name: "minio-new-record-overlooked",
+    wrong: "the policies of a user that MinIO has got since the move are deleted",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "if (userRecordsIn(root).some(({ path }) => !paths.has(path))) return true;",
+        replace: "",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-changed-record-overlooked",
+    wrong: "the records around one that has changed are deleted",
+    edits: [
+      {
+        file: "src/host/minio/remove.ts",
+        find: "hasObject(root, item[0]) && unchanged(root, item) === undefined",
+        replace: "false",
+      },
+    ],
+    test: REMOVE,
+  },
+  {
+    name: "minio-new-bucket-deleted",
+    wrong: "an empty directory that was made after the move is deleted",
+    edits: [{ file: "src/host/minio/remove.ts", find: "record.buckets.includes(name) && ", replace: "" }],
+    test: REMOVE,
+  },
+];
