@@ -481,7 +481,7 @@ const RESTORE = [
     bug(
       "restore-always-overwrites",
       "a file that differs is replaced without --overwrite",
-      edit("restore/plan-file", "if (overwrite) return", "if (true) return"),
+      edit("restore/plan-file", "if (overwrite) return", "if (overwrite || !isMarker(path)) return"),
     ),
     bug(
       "restore-deletes",
