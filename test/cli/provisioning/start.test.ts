@@ -134,7 +134,9 @@ test.each(LONG ? [false, true] : [true])(
     await using lost = await startProvisioned({ isSecure });
     await using fresh = await startProvisioned({ isSecure });
     const newer = `${text}[users.gone]\nsecret-key-env = "KEY_SECRET"\n[users.carl]\nsecret-key-env = "KEY_SECRET"\nwrite = ["abc"]`;
-    await Promise.all([lost.start(text), fresh.start(newer)]);
+    // The stores start one after the other, because a restore takes buckets of the same name and creation time for the same one.
+    await lost.start(text);
+    await fresh.start(newer);
     const env = { ...SECRETS, ANNA_SECRET: "a-rotated-secret" };
     await lost.apply(
       file("5GiB", `[buckets.closed]\npolicy = "off"\n${policy("changed").replace("changed/", "changed/public/")}`),
@@ -165,7 +167,8 @@ test.each(LONG ? [false, true] : [true])(
 test("a restore keeps the users and settings that somebody has changed after the file", async () => {
   await using lost = await startProvisioned();
   await using used = await startProvisioned();
-  await Promise.all([lost.start(file("5GiB", WITH_BERT)), used.start(file())]);
+  await lost.start(file("5GiB", WITH_BERT));
+  await used.start(file());
   const own = await used.users.setSecret("anna");
   await used.buckets.change("abc", () => ({ quotaBytes: 2 ** 33 }), "test");
   expect(await used.restore(await lost.save())).toMatchObject({ buckets: 0, users: 0 });
@@ -175,7 +178,8 @@ test("a restore keeps the users and settings that somebody has changed after the
 test("a restore into a store with files keeps the declared settings of an empty bucket", async () => {
   await using lost = await startProvisioned();
   await using used = await startProvisioned();
-  await Promise.all([lost.start(file("5GiB")), used.start(file("1GiB", "[buckets.busy]"))]);
+  await lost.start(file("5GiB"));
+  await used.start(file("1GiB", "[buckets.busy]"));
   await Promise.all([lost.ok("PUT", "/abc/a", "saved"), used.ok("PUT", "/busy/a", "x")]);
   expect(await used.restore(await lost.save(), { path: "/abc/a" })).toMatchObject({ buckets: 0, files: 1 });
   expect(await quotaOf(used)).toBe("1GiB");
