@@ -45,8 +45,9 @@ async function moved(keys: readonly string[], versions: readonly (string | undef
     const context = { report, output: { row() {} }, progress: { advance() {} }, by: "" };
     return { ...(await fetchLeftOut({ client, runtime, remote: source, bucket: BUCKET, dryRun, ...context })), failures };
   };
-  const passMonths = () => {
-    site.cluster.skewAllClocks(90 * DAY_MS);
+  const passMonths = async () => {
+    runtime.wallSkewMs += 90 * DAY_MS;
+    await until(client.confirmClock(runtime.clock.wallMs())); // nothing ages by an unconfirmed jump
     site.wait(DAY_MS / 24);
   };
   const state = async () => (await until(site.buckets.readSettings(BUCKET))).leftOut;
@@ -67,7 +68,7 @@ test.if(LONG)("only recorded keys are fetched, and none that was written or dele
   await until(client.purge("/", { trash: true, versions: true }));
   site.cluster.crash(1);
   site.cluster.restart(1);
-  site.passMonths();
+  await site.passMonths();
   expect(await site.versions("deleted")).toEqual([]);
   await site.record(true);
 
@@ -109,7 +110,7 @@ test.if(LONG)("an interrupted fetch resumes despite lifecycle rules, and two fet
   expect(await site.until(codeFrom(site.client.get(pathOf("a"))))).toBe("WRONG_STATE");
   expect(await site.until(codeFrom(site.client.put(pathOf("a"), NEW, { ifVersion: { version: 3 } })))).toBe("WRONG_STATE");
   await site.until(site.client.put(pathOf("expires"), NEW));
-  site.passMonths();
+  await site.passMonths();
   expect(await site.contents("expires")).toStrictEqual(["new", undefined]);
   site.source.onRequest = async () => {};
   await site.until(Promise.all([site.fetch(), site.fetch()]));

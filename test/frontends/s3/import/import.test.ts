@@ -83,13 +83,13 @@ test("versions are imported in their order, and never twice", async () => {
   for (const body of ["old", "new"]) await put("/old/c", body);
   const [a, b] = ["/new/copy/a +", "/new/copy/b"];
   expect(await importVersions(2)).toBe(2);
-  expect(await contents(a)).toEqual(["one", undefined]);
+  expect(await contents(a)).toStrictEqual(["one", undefined]);
   expect(await importVersions(4)).toBe(4);
   expect([await importVersions(), await importVersions()]).toEqual([3, 0]);
-  expect(await contents(a)).toEqual(["one", undefined, undefined, "two", "one"]);
-  expect(await contents(b)).toEqual(["gone", undefined]);
-  expect(await contents("/new/copy/c")).toEqual(["new", "old", "new"]);
-  expect(await contents("/new/copy/d")).toEqual(["new"]);
+  expect(await contents(a)).toStrictEqual(["one", undefined, undefined, "two", "one"]);
+  expect(await contents(b)).toStrictEqual(["gone", undefined]);
+  expect(await contents("/new/copy/c")).toStrictEqual(["new", "old", "new"]);
+  expect(await contents("/new/copy/d")).toStrictEqual(["new"]);
   expect((await s3.client.stat(a, { version: 4 })).version.metadata).toEqual({ a: "two" });
 
   await put("/old/b", "back");
