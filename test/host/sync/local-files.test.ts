@@ -246,15 +246,22 @@ describe("a local file is written", () => {
     expect(readdirSync(dir)).toEqual(["file"]);
   });
 
-  test("through a link to the file it names; into a device without replacing it", async () => {
+  test("through a link to the file it names; into a pipe without replacing it", async () => {
     const dir = temporaryDir();
     writeFileSync(join(dir, "file"), "old");
     symlinkSync("file", join(dir, "link"));
     await writeLocalFile(join(dir, "link"), pieces("new"), undefined);
     expect(readFileSync(join(dir, "file"), "utf8")).toBe("new");
     expect(lstatSync(join(dir, "link")).isSymbolicLink()).toBe(true);
-    await writeLocalFile("/dev/null", pieces("new"), undefined);
-    expect(statSync("/dev/null").isCharacterDevice()).toBe(true);
+    const pipe = join(dir, "pipe");
+    expect(Bun.spawnSync(["mkfifo", pipe]).exitCode).toBe(0);
+    const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK);
+    try {
+      await writeLocalFile(pipe, pieces("new"), undefined);
+      expect([statSync(pipe).isFIFO(), readFileSync(reader, "utf8")]).toStrictEqual([true, "new"]);
+    } finally {
+      closeSync(reader);
+    }
   });
 
   test("but not to a directory or into a missing one, which fail with LOCAL_FILE", async () => {
