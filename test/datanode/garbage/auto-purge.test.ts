@@ -6,6 +6,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { FREE_INODES_MIN } from "../../../src/core/base/inodes.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
+import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { partsOfId } from "../../../src/core/wire/extents.ts";
 import { LONG } from "../../support/long.ts";
@@ -83,6 +84,19 @@ test("without free inodes, the disk counts as full for chunks only, and the olde
   await put("/b/new");
   cluster.runtime.advance(2_000);
   expect(await purgedOf(NAMES)).toEqual(NAMES.slice(0, 8));
+});
+
+test("the files whose changes a webhook has not accepted yet do not give way, although they are the oldest", async () => {
+  await start();
+  const { position: since } = await cluster.until(cluster.superNode.watch({ prefix: "/", after: "" }));
+  const rule = { id: "", arn: arnOf("hook"), events: ["s3:ObjectRemoved:*"], prefix: "waiting", suffix: "", since };
+  await put(bucketName("/b"), Buffer.from(JSON.stringify({ notifications: [rule] })));
+  await putAndDelete(["/b/waiting", ...NAMES]);
+  // A scan takes files that were just deleted without looking at webhooks. So only the check before the purge protects them.
+  fill();
+  cluster.runtime.advance(GRACE_MS + 2_000);
+  const purged = await purgedOf(["/b/waiting", ...NAMES]);
+  expect(purged[0]).toBe(NAMES[0]);
 });
 
 test.if(LONG)("without the setting, nothing gives way", async () => {

@@ -1,15 +1,19 @@
 /** Lifecycle rules of buckets. */
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import type { LifecycleRule } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
+import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
+import { Workers } from "../../../src/core/workers/workers.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
+const SECOND_MS = 1_000;
 const HOUR_MS = 3_600_000;
 /** The day of a rule ends at the midnight after it. */
 const A_DAY_LATER_MS = 49 * HOUR_MS;
@@ -55,6 +59,72 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await until(codeFrom(client.versions("/b/gone/none")))).toBe("NOT_FOUND");
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
 }, 60_000);
+
+/** One DataNode with the bucket /b, which has versioning and this rule. `runRound` spares a test the wait for the next round. */
+async function bucketWith(rule) {
+  await warmUpChecksums(8);
+  using add = spyOn(Workers.prototype, "add");
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
+  const worker = add.mock.results[add.mock.calls.findIndex(([{ name }]) => name === "lifecycle")].value;
+  const client = await cluster.client();
+  const until = (promise) => cluster.until(promise);
+  const setRules = (lifecycle) =>
+    client.put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle })));
+  await until(setRules([{ id: "rule", prefix: "", tags: {}, ...rule }]));
+  /** `meanwhile` runs after the round has decided on its first deletion, and before it makes it. */
+  const runRound = async (meanwhile = async () => {}) => {
+    cluster.runtime.advance(5 * SECOND_MS);
+    const { spend } = RateLimit.prototype;
+    let interruption: Promise<void> | undefined;
+    using _ = spyOn(RateLimit.prototype, "spend").mockImplementation(async function (cost) {
+      interruption ??= meanwhile();
+      await interruption;
+      await spend.call(this, cost);
+    });
+    worker.wake();
+    cluster.runtime.advance(5 * SECOND_MS + SETTINGS_KNOWN_MS);
+    expect(interruption).toBeDefined();
+    await until(interruption);
+  };
+  const versionsOf = async (path) => (await until(client.versions(path))).map(({ version }) => version);
+  return { cluster, client, until, setRules, runRound, versionsOf };
+}
+
+test("a rule aborts only the uploads under its prefix", async () => {
+  const { client, until, runRound } = await bucketWith({ prefix: "tmp/", abortAfterMs: SECOND_MS });
+  const inside = await until(client.uploads.begin("/b/tmp/a", {}, ""));
+  const outside = await until(client.uploads.begin("/b/other", {}, ""));
+  await runRound();
+  const codes = await until(Promise.all([inside, outside].map((upload) => codeFrom(client.uploads.attributes(upload)))));
+  expect(codes).toStrictEqual(["NOT_FOUND", undefined]);
+});
+
+test("a delete marker is not discarded while an older version is behind it", async () => {
+  const { client, until, runRound, versionsOf } = await bucketWith({ expireMarkers: true });
+  await until(client.put("/b/deleted", BYTES));
+  for (const path of ["/b/deleted", "/b/none"]) await until(client.remove(path, { always: true }));
+  await runRound();
+  expect(await until(codeFrom(client.versions("/b/none")))).toBe("NOT_FOUND");
+  expect(await versionsOf("/b/deleted")).toStrictEqual([2, 1]);
+});
+
+test("a file that is written after its previous version was found expired is not deleted", async () => {
+  const { client, until, runRound, versionsOf } = await bucketWith({ expireAfterMs: SECOND_MS });
+  for (const path of ["/b/a", "/b/b"]) await until(client.put(path, BYTES));
+  await runRound(() => client.put("/b/a", BYTES));
+  expect(await until(codeFrom(client.stat("/b/b")))).toBe("NOT_FOUND");
+  expect(await versionsOf("/b/a")).toStrictEqual([2, 1]);
+});
+
+test("an old version stays if its rule is removed just before it would be discarded", async () => {
+  const { cluster, client, until, setRules, runRound, versionsOf } = await bucketWith({ discardAfterMs: SECOND_MS });
+  for (let version = 1; version <= 2; version += 1) await until(client.put("/b/f", BYTES));
+  await runRound(async () => {
+    await setRules([]);
+    await sleep(cluster.runtime.timers, SETTINGS_KNOWN_MS);
+  });
+  expect(await versionsOf("/b/f")).toStrictEqual([2, 1]);
+});
 
 test.if(LONG)("an old version that is current again is not discarded", async () => {
   await warmUpChecksums(8);

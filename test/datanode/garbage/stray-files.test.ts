@@ -1,20 +1,24 @@
 /** Chunk and shard files without a row in the index are deleted only if nothing needs them. */
-import { afterEach, beforeAll, expect, test } from "bun:test";
+import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { once } from "../../../src/core/base/bytes.ts";
 import { checksumOf, warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
+import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
+import { Peers } from "../../../src/datanode/membership/peers.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 const BYTES = Uint8Array.from({ length: 4096 * 6 }, (_, at) => (at * 7 + (at >> 8)) % 251);
 const STRAY = "00112233aabbccdd-0";
 const AGE_MS = 4_000;
+const GARBAGE = { orphanAgeMs: AGE_MS, tombstoneGraceMs: 3_600_000 };
 
 let cluster: MemoryCluster;
 beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
 
 async function start(quorum) {
-  cluster = new MemoryCluster({ ...quorum, garbage: { orphanAgeMs: AGE_MS, tombstoneGraceMs: 3_600_000 } });
+  cluster = new MemoryCluster({ ...quorum, garbage: GARBAGE });
   const client = await cluster.client();
   await cluster.until(client.put("/f", BYTES));
   cluster.runtime.advance(500);
@@ -37,6 +41,57 @@ test("a chunk file that no version names is deleted after the orphan age, but on
   cluster.restart(3);
   cluster.runtime.advance(2 * AGE_MS);
   expect(namesAt(1)).toEqual(named);
+});
+
+/** Restarts DataNode 1 with a file that no version names. */
+async function restartWithStray() {
+  cluster.crash(1);
+  await plant(1, STRAY, BYTES);
+  cluster.restart(1);
+}
+
+/** Passes the answers that DataNode 1 gets from the others, and from itself, through `change`. */
+function interceptAnswers(change) {
+  const { call } = Peers.prototype;
+  return spyOn(Peers.prototype, "call").mockImplementation(async function (node, configuration, body, timeoutMs) {
+    const answer = await call.call(this, node, configuration, body, timeoutMs);
+    return this.self === 1 ? await change(answer, body, node) : answer;
+  });
+}
+
+test("a chunk file stays as long as a head that might name it cannot be read", async () => {
+  await start({ n: 1, w: 1, r: 1 });
+  await restartWithStray();
+  {
+    using _ = interceptAnswers((answer) => (answer.held ? { held: { ...answer.held, head: Uint8Array.of(255) } } : answer));
+    cluster.runtime.advance(3 * AGE_MS);
+    expect(namesAt(1)).toContain(STRAY);
+  }
+  cluster.runtime.advance(2 * AGE_MS);
+  expect(namesAt(1)).not.toContain(STRAY);
+});
+
+test("a search during which replicas have changed deletes no chunk file, but the next one does", async () => {
+  // The cluster has no files, because a replica that has left would refuse to show their heads, and that ends a search, too.
+  cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 2, partitions: 4, garbage: GARBAGE });
+  await restartWithStray();
+  const resumed = Promise.withResolvers();
+  let isWaiting = false;
+  using _ = interceptAnswers(async (answer, { scan }, node) => {
+    if (scan && node === 2 && !isWaiting) {
+      isWaiting = true;
+      await resumed.promise;
+    }
+    return answer;
+  });
+  expect(cluster.runtime.advanceUntil(() => isWaiting, 3 * AGE_MS)).toBe(true);
+  await cluster.until(cluster.superNode.leave({ node: 2, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+  expect(cluster.runtime.advanceUntil(() => partitionsOf(cluster.map, 2).length === 0, 60_000)).toBe(true);
+  resumed.resolve();
+  cluster.runtime.advance(AGE_MS / 8); // the next search begins after a quarter of the age
+  expect(namesAt(1)).toContain(STRAY);
+  cluster.runtime.advance(2 * AGE_MS);
+  expect(namesAt(1)).not.toContain(STRAY);
 });
 
 test("the only copy of a chunk gets its lost row back, even if another DataNode holds the head", async () => {

@@ -5,6 +5,7 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { leftOutName } from "../../../src/core/base/register-name.ts";
+import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../src/frontends/buckets/left-out.ts";
 import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
@@ -114,6 +115,25 @@ test.if(LONG)("an interrupted fetch resumes despite lifecycle rules, and two fet
   expect(await site.contents("expires")).toStrictEqual(["new", undefined]);
   site.source.onRequest = async () => {};
   await site.until(Promise.all([site.fetch(), site.fetch()]));
+  expect(await site.contents("a")).toStrictEqual(versions);
+});
+
+test.each([
+  ["a delete marker", [undefined, "1", "2"], 1, { expireMarkers: true }],
+  ["an old version", ["1", "2", "3"], 2, { discardAfterMs: 1_000 }],
+])("a lifecycle rule does not discard %s of an object whose fetch was interrupted", async (_, versions, fetched, rule) => {
+  const site = await moved(["a"], versions, { lifecycle: [{ id: "all", prefix: "", tags: {}, ...rule }] });
+  site.source.onRequest = async () => {
+    if ((await keptVersions(site, pathOf("a"), {}))[0]?.version === fetched) throw new QdfsError("NODE_UNREACHABLE", "cut");
+  };
+  expect((await site.until(site.fetch())).failures).toEqual(["/photos/a NODE_UNREACHABLE"]);
+  // Each rule discards one of these three versions, which shows that it has run.
+  for (const key of ["control", "control"]) await site.until(site.client.put(pathOf(key), NEW));
+  await site.until(site.client.remove(pathOf("marker"), { always: true }));
+  site.wait(ROUND_INTERVAL_MS_MAX + 5_000);
+  expect([...(await site.versions("control")), ...(await site.versions("marker"))]).toHaveLength(2);
+  site.source.onRequest = async () => {};
+  await site.until(site.fetch());
   expect(await site.contents("a")).toStrictEqual(versions);
 });
 
