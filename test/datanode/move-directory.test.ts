@@ -175,6 +175,14 @@ test("what is written, added, moved away or given a mode between copy and remova
     expect(await until(client.head(marker))).toMatchObject({ mode: 0o711, claim: null });
 });
 
+test("a mover whose source was deleted does not take back a copy that somebody has replaced", async () => {
+  const resume = await stoppedMove("/replaced", COPIED);
+  await until(other.remove("/replaced/d/a"));
+  await put("/replaced/e/a", "theirs");
+  expect(await resume()).toBe("done");
+  expect(await tree("/replaced/e")).toStrictEqual({ ...FILES, a: "theirs" });
+});
+
 test("a file that somebody puts at the target first stays, and so does its namesake", async () => {
   const resume = await stoppedMove("/taken", 2);
   await put("/taken/e/a", "theirs");

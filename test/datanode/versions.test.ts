@@ -8,6 +8,7 @@ import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";
 import { ContentSource } from "../../src/datanode/coordinator/content-source.ts";
+import { Coordinator } from "../../src/datanode/coordinator/coordinator.ts";
 import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -338,6 +339,20 @@ test("a deleted file comes back from the archive, however often it was deleted s
   for (let more = 0; more < 20; more += 1) await until(client.remove("/b/f", { always: true }));
   expect(await until(client.restore("/b/f", 0))).toMatchObject({ version: 22, restored: 1 });
   expect(Buffer.from((await until(client.read("/b/f"))).bytes).equals(contentOf(1))).toBe(true);
+});
+
+test("restoring a deleted file does not replace a version that somebody writes meanwhile", async () => {
+  const { client, cluster, until } = await versioned();
+  await until(client.put("/b/f", contentOf(1)));
+  await until(client.remove("/b/f"));
+  const other = await cluster.client("other");
+  const { mutate } = Coordinator.prototype;
+  using _ = spyOn(Coordinator.prototype, "mutate").mockImplementation(async function (request, ...rest) {
+    if (request.restore) await other.put("/b/f", contentOf(3));
+    return await mutate.call(this, request, ...rest);
+  });
+  expect(await until(codeFrom(client.restore("/b/f", 0)))).toBe("VERSION_DIFFERS");
+  expect([...(await until(client.read("/b/f"))).bytes]).toStrictEqual([...contentOf(3)]);
 });
 
 test("a coordinator that does not know yet that buckets can have versioning drops nothing", async () => {
