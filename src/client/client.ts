@@ -58,7 +58,7 @@ import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
-import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
+import { type PurgeOptions, type PurgeOutcome, purge } from "./admin/purge.ts";
 import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
@@ -77,14 +77,14 @@ import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { Leases } from "./files/leases.ts";
 import { LeftOutMarks } from "./files/left-out.ts";
 import { isIncomplete, Listing, type ListingOptions } from "./files/listing.ts";
-import { move } from "./files/move.ts";
-import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import type { Fence, WriteGuard } from "./files/mutate.ts";
 import { NodeCopies } from "./files/node-copies.ts";
 import { type PastFile, PastListing, pastFile, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
+import { finishMove, moveDirectory } from "./files/rename-directory.ts";
+import { move } from "./files/rename-file.ts";
 import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
 import { findVersion, removeVersion, versionsOf } from "./files/versions.ts";
@@ -610,7 +610,7 @@ export class Client implements FileClient {
    * Permanently deletes the trash, old versions or unfinished uploads of a file, or below a directory. Only for admins. The
    * result says what could not be deleted.
    */
-  async purge(path: string, options: PurgeOptions): Promise<Purged> {
+  async purge(path: string, options: PurgeOptions): Promise<PurgeOutcome> {
     return await purge(this.#ports, path === ROOT ? ROOT : checkedName(path), options);
   }
 

@@ -127,7 +127,7 @@ export interface NodeWrites {
   readonly droppedShards?: readonly ShardName[];
   readonly ceiling?: number;
   readonly map?: ClusterMap;
-  readonly followed?: Followed;
+  readonly followed?: FollowedSuperNode;
   /** Replaces everything that was heard of other nodes' disks. */
   readonly heard?: readonly HeardDisk[];
   /** The time of this write, Unix epoch. It later shows how old the disk's state is. */
@@ -149,7 +149,7 @@ export interface NodeWrites {
 }
 
 /** The SuperNode that this DataNode has promised to follow (P17). */
-export interface Followed {
+export interface FollowedSuperNode {
   readonly generation: number;
   /** Distinguishes it from other SuperNodes that may have asked for this generation. */
   readonly incarnation: string;
@@ -184,7 +184,7 @@ export interface DiskState {
   readonly ceiling: number;
   readonly map: ClusterMap | undefined;
   /** Undefined: no SuperNode has asked to be followed. */
-  readonly followed: Followed | undefined;
+  readonly followed: FollowedSuperNode | undefined;
   readonly scrub: string | undefined;
   /** Automatic purging for this disk has taken versions that were replaced up to this time, Unix epoch (P60). */
   readonly purgedThroughMs?: number | undefined;

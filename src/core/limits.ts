@@ -32,7 +32,7 @@ export const PARITY_SHARDS_MAX = 4;
 /** The most shards or stripes in one request. */
 export const SHARDS_ASKED_MAX = 256;
 /** Chunks of one version; each takes 8 bytes in the head. */
-export const CHUNKS_MAX = 32 * KIB;
+export const CHUNKS_MAX = 32_768;
 /** The size of a file whose size is known when its upload begins. */
 export const FILE_BYTES_MAX: number = CHUNKS_MAX * CHUNK_BYTES_MAX;
 /** Extents of one version. Each takes up to EXTENT_BYTES in the head besides its checksums. */
@@ -173,7 +173,7 @@ export const WATCH_WAIT_MS = 2_500;
 /** If the catalogue of one of several SuperNodes is older than this, callers turn to another. */
 export const CATALOGUE_BEHIND_MS = 10_000;
 /** Erasures kept in a change log. A reader that is further behind misses the older ones. */
-export const ERASED_KEPT_MAX = 64 * KIB;
+export const ERASED_KEPT_MAX = 65_536;
 /** Time between two heartbeats of a DataNode. */
 export const HEARTBEAT_MS = 500;
 /** A DataNode may vanish this often before it is held back (cluster/flap-damping.ts). */

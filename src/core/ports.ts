@@ -196,13 +196,13 @@ export interface Caller {
    */
   readonly grant?: Grant | undefined;
   /** With what it has proved that. Set together with `grant`. */
-  readonly proved?: Proved | undefined;
+  readonly proved?: ProvedKey | undefined;
   /** Writes into the audit log of this server what the caller has done, or was refused. Undefined: there is no such log. */
   readonly note?: ((event: AuditEvent) => void) | undefined;
 }
 
 /** The id of a key (access/keys.ts), and the S3 key's owner or file credential for which its holder speaks, if any. */
-export interface Proved {
+export interface ProvedKey {
   readonly keyId: string;
   readonly owner: string;
 }

@@ -17,7 +17,7 @@ import type {
 } from "./wire/messages.ts";
 
 /** An incarnation of a disk, and the highest commit count that it has reported. */
-export type Heard = Pick<HeardDisk, "run" | "commits">;
+export type HeardCommits = Pick<HeardDisk, "run" | "commits">;
 
 // -------------------------------------------------------------------------------------- stable storage
 
@@ -100,7 +100,7 @@ export interface CatalogueFile {
   readonly version: number;
   /** The file is deleted. It is listed as TRASH and not counted. */
   readonly tombstone: boolean;
-  /** The tombstone is at the old name of a moved file (wire/move-record.ts). */
+  /** The tombstone is at the old name of a moved file (wire/rename-record.ts). */
   readonly moved?: boolean;
   /** Size of the current version; for a tombstone, the size that the trash shows. */
   readonly sizeBytes: number;
@@ -166,7 +166,7 @@ export interface CatalogueWrites {
   /** The position in each disk's change log up to which the stored listing is complete. It is never ahead of the listing. */
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
   /** By disk: what it has last said of itself in its change log (P34). */
-  readonly heard?: ReadonlyMap<string, Heard>;
+  readonly heard?: ReadonlyMap<string, HeardCommits>;
 }
 
 export interface CatalogueQuery {
@@ -253,7 +253,7 @@ export interface CatalogueStore {
   changes(after: number, base: number, limit: number): readonly ListedChange[];
   /** The last sequence number of that disk's change log that is included; 0: none. */
   cursor(diskId: string): number;
-  heard(diskId: string): Heard | undefined;
+  heard(diskId: string): HeardCommits | undefined;
   /** Removes everything except `heard`, so that a rebuild can begin. */
   clear(): void;
   /** Work for idle moments, such as a checkpoint of a long log. */

@@ -103,9 +103,9 @@ interface Upward {
   readonly end: (error: unknown) => void;
 }
 
-export type Assembled = ReturnType<typeof withServices>;
+export type AssembledDataNode = ReturnType<typeof withServices>;
 
-export function assemble(given: DataNodeParts): Assembled {
+export function assemble(given: DataNodeParts): AssembledDataNode {
   const upward: Upward = {
     adopt: (map, ...how) => {
       if ((map.restored ?? 0) > (node.maps.map.restored ?? 0)) node.witness.forget(); // this becomes durable with the map
@@ -118,7 +118,7 @@ export function assemble(given: DataNodeParts): Assembled {
   };
   const clusterTime = new ClusterTime(given.runtime.clock, given.store.diskState);
   const runtime = withClusterTime(given.runtime, clusterTime.nowMs);
-  const node: Assembled = withServices(withBackgroundWork(withRegisters({ ...given, runtime, clusterTime }, upward)));
+  const node: AssembledDataNode = withServices(withBackgroundWork(withRegisters({ ...given, runtime, clusterTime }, upward)));
   node.maps.onBehind(() => node.mapRefresh.seek());
   node.maps.onDisplaced(upward.end);
   node.maps.onForged((from) => {

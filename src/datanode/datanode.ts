@@ -6,7 +6,7 @@
 import { withTimeout } from "../core/base/concurrency/timeout.ts";
 import { assert, codeOf, QdfsError } from "../core/base/errors.ts";
 import { isReplica } from "../core/cluster/map/map.ts";
-import { isJoining } from "../core/cluster/map/moves.ts";
+import { isJoining } from "../core/cluster/map/rebalance-plan.ts";
 import { CEILING_STEP, DRAIN_MS } from "../core/limits.ts";
 import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from "../core/ports.ts";
 import type { BallotCounter } from "../core/register/counter.ts";
@@ -31,7 +31,7 @@ import type {
   ScrubRequest,
 } from "../core/wire/messages.ts";
 import type { Workers } from "../core/workers/workers.ts";
-import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
+import { type AssembledDataNode, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { reportMissingContent } from "./chunks/missing-content.ts";
@@ -42,7 +42,7 @@ import type { Stripes } from "./stripes/stripes.ts";
 
 export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, "audit" | "auditRequests">> {
   readonly #given: DataNodeParts;
-  readonly #parts: Assembled;
+  readonly #parts: AssembledDataNode;
   readonly counter: BallotCounter;
   readonly disks: DiskWitness;
   readonly chunks: ChunkStore;

@@ -24,7 +24,7 @@ import { retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";
  * Returns this DataNode's keys, or undefined in a cluster without authentication. If the node has an unused join token, it
  * requests new keys. It gets them if it has none, if its old keys were revoked, or if the whole cluster has new keys.
  */
-export async function keysOf(
+export async function obtainServerKeys(
   runtime: Runtime,
   token: Token | undefined,
   dataDir: DataDir,

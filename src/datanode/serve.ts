@@ -39,7 +39,7 @@ import { admit } from "./membership/joining.ts";
 import { reachableHost, requireReachableHost } from "./membership/own-address.ts";
 import { knownSuperNodes, retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";
 import { beginIncarnation } from "./replica/witness.ts";
-import { keysOf, requireUnforgedMap, Trust } from "./secure-start.ts";
+import { obtainServerKeys, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
 import { newestFileMs } from "./unconfirmed-restore.ts";
 
@@ -129,7 +129,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const member = store.diskState.map?.nodes.find(({ number }) => number === dataDir.identity.node)?.grpc;
     const addressOptions = { ...options, supernodes: [...asked, ...known], member, alone: dataDir.isAlone };
     await requireReachableHost(ownHosts, addressOptions);
-    const keys = await keysOf(runtime, token, dataDir, store.diskState.map);
+    const keys = await obtainServerKeys(runtime, token, dataDir, store.diskState.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
     // Tokens expire by the cluster time, as soon as this server has one.

@@ -77,7 +77,7 @@ interface Leading {
   lookAtChanges(): void;
 }
 
-export type Assembled = ReturnType<typeof assemble>;
+export type AssembledSuperNode = ReturnType<typeof assemble>;
 
 /** Builds the components that every SuperNode runs. `leader` returns undefined while this SuperNode is a standby. */
 export function assemble(parts: SuperNodeParts, time: ReportedTime, leader: () => Leading | undefined) {

@@ -10,7 +10,7 @@ import { upIn } from "../core/cluster/map/up-nodes.ts";
 import type { Caller } from "../core/ports.ts";
 import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../core/wire/messages.ts";
 import { Workers } from "../core/workers/workers.ts";
-import type { Assembled, SuperNodeParts } from "./assemble.ts";
+import type { AssembledSuperNode, SuperNodeParts } from "./assemble.ts";
 import { Accounts, enrolledAs } from "./membership/accounts.ts";
 import { Admission } from "./membership/admission.ts";
 import { JoinChecks } from "./membership/join-checks.ts";
@@ -20,7 +20,7 @@ import { isOutdatedBy } from "./membership/node-liveness.ts";
 import { EventLog } from "./monitoring/event-log.ts";
 import { Monitoring } from "./monitoring/monitoring.ts";
 import { ChangeAges } from "./rebalancing/change-ages.ts";
-import { Leaving } from "./rebalancing/leaving.ts";
+import { LeavingNodes } from "./rebalancing/leaving.ts";
 import { LiveQuorum } from "./rebalancing/live-quorum.ts";
 import { LiveStorage } from "./rebalancing/live-storage.ts";
 import { LiveWeights } from "./rebalancing/live-weights.ts";
@@ -37,14 +37,14 @@ export class Leader {
   readonly monitoring: Monitoring;
   readonly accounts: Accounts;
   readonly members: Members;
-  readonly leaving: Leaving;
+  readonly leaving: LeavingNodes;
   readonly liveQuorum: LiveQuorum;
   readonly liveStorage: LiveStorage;
   readonly liveWeights: LiveWeights;
   /** The background workers of this term. */
   readonly workers: Workers;
   readonly #given: SuperNodeParts;
-  readonly #shared: Assembled;
+  readonly #shared: AssembledSuperNode;
   readonly #leadership: Leadership;
   readonly #admission: Admission;
   readonly #rebalancer: Rebalancer;
@@ -52,7 +52,7 @@ export class Leader {
   readonly #changes = new ChangeAges();
   readonly #snapshot: SnapshotAge;
 
-  constructor(given: SuperNodeParts, shared: Assembled, leadership: Leadership) {
+  constructor(given: SuperNodeParts, shared: AssembledSuperNode, leadership: Leadership) {
     const { runtime, control, catalogue, dialer, sign, expect = 0, isEncrypted = false, clusterKey, onFatal } = given;
     const { known, nodes, peers } = shared;
     this.#given = given;
@@ -90,7 +90,7 @@ export class Leader {
     this.#rebalancer = rebalancer;
     const planned = { runtime, maps, totals, partitionBytes: () => rebalancer.partitionBytes() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
-    this.leaving = new Leaving({
+    this.leaving = new LeavingNodes({
       ...planned,
       workers,
       members: membership,
@@ -123,7 +123,7 @@ export class Leader {
 
   /** Sends the map to all servers that are up, so that a change takes effect at once. */
   async tellAll(): Promise<void> {
-    await Promise.all([this.#shared.nodes.tell([...upIn(this.maps.map)]), this.#leadership.told()]);
+    await Promise.all([this.#shared.nodes.tell([...upIn(this.maps.map)]), this.#leadership.untilMembersHaveMap()]);
   }
 
   lastHeartbeat(node: NodeNumber): HeartbeatRequest | undefined {

@@ -7,7 +7,14 @@ import { HttpControlDialer } from "../adapters/transport/http/control.ts";
 import { askIntroduction } from "../adapters/transport/http/introduction.ts";
 import { makeCaCertificate } from "../core/access/certificates.ts";
 import { serverCredentials } from "../core/access/credentials.ts";
-import { certificateFor, certified, clusterKeysOf, type Founded, found, foundWithSecret } from "../core/access/founding.ts";
+import {
+  certificateFor,
+  certified,
+  clusterKeysOf,
+  type FoundingSecrets,
+  found,
+  foundWithSecret,
+} from "../core/access/founding.ts";
 import { newTlsKey, type ServerKeys, signatureOf } from "../core/access/keys.ts";
 import { type Sign, signedMap } from "../core/access/map-signature.ts";
 import { recoveredKey } from "../core/access/recovery-key.ts";
@@ -200,7 +207,7 @@ export function foundedBy(
   map: ClusterMap,
   address: string,
   { runtime, clusterSecret }: Pick<StartOptions, "runtime" | "clusterSecret">,
-): Founded | undefined {
+): FoundingSecrets | undefined {
   const { keys, kept, wasOpen, replacesKeys, before } = start;
   const needsAccounts = replacesKeys || !map.security || (wasOpen && kept === undefined); // lost keys make accounts useless
   const mode = wasOpen ? SecurityMode.MIXED : SecurityMode.SECURE;

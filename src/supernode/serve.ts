@@ -22,7 +22,7 @@ import { ownHosts } from "../adapters/transport/own-hosts.ts";
 import { AuditAnchor } from "../core/access/audit-anchor.ts";
 import type { AuditLog, AuditOptions } from "../core/access/audit-log.ts";
 import { serverCredentials } from "../core/access/credentials.ts";
-import type { Founded } from "../core/access/founding.ts";
+import type { FoundingSecrets } from "../core/access/founding.ts";
 import { Gatekeeper } from "../core/access/gatekeeper.ts";
 import { retry } from "../core/base/concurrency/retry.ts";
 import { hasCode, QdfsError } from "../core/base/errors.ts";
@@ -117,7 +117,7 @@ export interface ServedSuperNode {
   readonly http: string;
   readonly dataDir: string;
   /** What the operator must keep, if this start has founded a secure cluster. */
-  readonly founded: Founded | undefined;
+  readonly founded: FoundingSecrets | undefined;
   readonly isSecure: boolean;
   /** Finishes the requests in progress and closes everything. */
   drain(): Promise<void>;
@@ -255,7 +255,7 @@ interface Joined extends Listening {
   readonly newAddresses: NewAddresses;
   /** The cluster map with which the SuperNode begins. */
   readonly begun: ClusterMap;
-  readonly founded: Founded | undefined;
+  readonly founded: FoundingSecrets | undefined;
   readonly access: Access;
 }
 

@@ -27,7 +27,7 @@ import type {
   StatusRequest,
 } from "../core/wire/messages.ts";
 import { type Node, NodeState, type WorkerReport } from "../core/wire/messages.ts";
-import type { NodeReachability, Unreached } from "./catalogue/log-follower.ts";
+import type { NodeReachability, UnreachedLog } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
 import { storageStatus } from "./monitoring/storage-status.ts";
@@ -46,7 +46,7 @@ export interface StatusInput {
   readonly logAlarm: (number: NodeNumber) => string;
   /** Set if the node follows another SuperNode, as text. */
   readonly elsewhere: (number: NodeNumber) => string;
-  readonly unreached: (number: NodeNumber) => Unreached | undefined;
+  readonly unreached: (number: NodeNumber) => UnreachedLog | undefined;
   /** Set if this SuperNode does not lead a majority, when neither heartbeats nor the map say which DataNodes are up. */
   readonly reachability?: ((number: NodeNumber) => NodeReachability | undefined) | undefined;
   readonly formatWaiting: (number: NodeNumber) => string;

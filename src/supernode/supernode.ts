@@ -73,7 +73,7 @@ import type {
   WorkerReport,
 } from "../core/wire/messages.ts";
 import { workerMetrics } from "../core/workers/workers.ts";
-import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
+import { type AssembledSuperNode, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
 import { Leader } from "./leader.ts";
 import { exportedSecrets, refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
@@ -85,15 +85,15 @@ import { joinMembers } from "./voting/join.ts";
 import type { Leadership } from "./voting/leadership.ts";
 import { SharedRecords } from "./voting/records.ts";
 import { withSuperNodes } from "./voting/status.ts";
-import { Voting } from "./voting/voting.ts";
+import { VotingMember } from "./voting/voting.ts";
 
 /** Who may use the cluster. */
 export type Access = Pick<ClusterMap, "security" | "accounts">;
 
 export class SuperNode implements SuperNodeCalls {
   readonly #given: SuperNodeParts;
-  readonly #parts: Assembled;
-  readonly #voting: Voting;
+  readonly #parts: AssembledSuperNode;
+  readonly #voting: VotingMember;
   /** The leader's components; undefined while this SuperNode is a standby. */
   #leader: Leader | undefined;
   readonly #time: ReportedTime;
@@ -108,7 +108,7 @@ export class SuperNode implements SuperNodeCalls {
     const given = { ...parts, runtime: withClusterTime(parts.runtime, this.#time.nowMs), onFatal };
     this.#given = given;
     this.#parts = assemble(given, this.#time, () => this.#leader);
-    this.#voting = new Voting({
+    this.#voting = new VotingMember({
       ...given,
       ...this.#parts,
       store: given.maps,
@@ -268,7 +268,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#parts.lists.listing.names(request);
   }
 
-  /** @throws QdfsError like Watching.watch */
+  /** @throws QdfsError like WatchService.watch */
   async watch(request: WatchRequest): Promise<WatchReply> {
     return await this.#parts.lists.watching.watch(request);
   }
@@ -327,7 +327,7 @@ export class SuperNode implements SuperNodeCalls {
     return withSuperNodes(status, map, peers, this.leads, request?.workers ? this.#workerReports() : []);
   }
 
-  /** Removes, drains or admits a DataNode. @throws QdfsError like Leaving.leave */
+  /** Removes, drains or admits a DataNode. @throws QdfsError like LeavingNodes.leave */
   async leave(request: LeaveRequest): Promise<LeaveReply> {
     return await this.#leading().leaving.leave(request);
   }
@@ -347,7 +347,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#leading().liveWeights.set(request);
   }
 
-  /** @throws QdfsError like Leaving.vacate */
+  /** @throws QdfsError like LeavingNodes.vacate */
   async vacate(request: VacateRequest): Promise<VacateReply> {
     return await this.#leading().leaving.vacate(request);
   }
@@ -412,7 +412,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#leading().members.remove(request);
   }
 
-  /** Calls among SuperNodes. @throws QdfsError like Members.join and Voting */
+  /** Calls among SuperNodes. @throws QdfsError like Members.join and VotingMember */
   async joinSuperNode(request: JoinSuperNodeRequest): Promise<JoinSuperNodeReply> {
     return await this.#leading().members.join(request);
   }
@@ -434,7 +434,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#voting.callLeader((leader) => leader.forward(request));
   }
 
-  /** Resolves when this SuperNode has every map that was committed before the call (Voting.catchUp). */
+  /** Resolves when this SuperNode has every map that was committed before the call (VotingMember.catchUp). */
   async catchUp(): Promise<void> {
     await this.#voting.catchUp();
   }

@@ -1,7 +1,7 @@
 /** Explores a model. All rules must hold, and every weakened rule must be caught. */
 import { join } from "node:path";
 import type { ModelRun, SoundRun, WeakRun, Witness } from "./model-runs.ts";
-import { type Simulated, Specification } from "./quint.ts";
+import { type SimulationResult, Specification } from "./quint.ts";
 import { ROOT } from "./repository.ts";
 
 const INVARIANT = "safe";
@@ -53,7 +53,12 @@ export class Model {
     return { runs, steps, complaint: others.length > 0 ? unlike : undefined, broken };
   }
 
-  #simulate({ init, step, stepsMax }: ModelRun, runs: number, seed: number, witnesses: readonly Witness[] = []): Simulated {
+  #simulate(
+    { init, step, stepsMax }: ModelRun,
+    runs: number,
+    seed: number,
+    witnesses: readonly Witness[] = [],
+  ): SimulationResult {
     // Quint's generator counts up from the seed, so neighbouring seeds would share most of their runs.
     const far = BigInt(seed) << 32n;
     return this.#specification.simulate({

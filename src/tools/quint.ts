@@ -23,7 +23,7 @@ export interface Simulation {
   readonly seed: bigint;
 }
 
-export interface Simulated {
+export interface SimulationResult {
   /** Number of runs. If the invariant was broken, the last one is the first run that broke it. */
   readonly runs: number;
   readonly steps: number;
@@ -51,7 +51,7 @@ export class Specification {
   }
 
   /** The same simulation always has the same result. @throws Error if an expression cannot be evaluated */
-  simulate({ init, step, invariant, broken, witnesses, runs, stepsMax, seed }: Simulation): Simulated {
+  simulate({ init, step, invariant, broken, witnesses, runs, stepsMax, seed }: Simulation): SimulationResult {
     const rng = newRng(seed);
     const evaluator = new Evaluator(this.#table, newTraceRecorder(0, rng, 1), rng);
     const outcome = evaluator.simulate(

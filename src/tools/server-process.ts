@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { Child } from "../host/supervisor/child.ts";
-import type { Ready } from "../host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "./children.ts";
 import { freePort } from "./free-port.ts";
 
@@ -17,7 +17,7 @@ export class ServerProcess {
   readonly #log: string;
   readonly #env: Readonly<Record<string, string>>;
   #child: Child | undefined;
-  #ready: Ready | undefined;
+  #ready: ReadyLine | undefined;
 
   /** `args` receives the port, which is the same for every start. Output goes to `<log>.out` and `.err`. */
   constructor(
@@ -35,7 +35,7 @@ export class ServerProcess {
   }
 
   /** Resolves when the server is ready. Rejects with its stderr on a timeout. `more` has flags for this start only. */
-  async start(...more: readonly string[]): Promise<Ready> {
+  async start(...more: readonly string[]): Promise<ReadyLine> {
     // If the system chose the port, an outgoing connection could take it while the server is down.
     const port = this.#ready?.grpc.split(":").at(-1) ?? String(await freePort());
     const [stdout, stderr] = [`${this.#log}.out`, `${this.#log}.err`];
@@ -53,7 +53,7 @@ export class ServerProcess {
   }
 
   /** The ready line of the last start. */
-  get ready(): Ready {
+  get ready(): ReadyLine {
     if (this.#ready === undefined) throw new Error(`${this.role} was never started`);
     return this.#ready;
   }
@@ -83,7 +83,7 @@ export class ServerProcess {
     return readFileSync(`${this.#log}.err`, "utf8");
   }
 
-  #readyLine(): Ready | undefined {
+  #readyLine(): ReadyLine | undefined {
     for (const line of readFileSync(`${this.#log}.out`, "utf8").split("\n")) {
       if (line.includes('"ready"') && line.endsWith("}")) return JSON.parse(line);
     }

@@ -18,7 +18,7 @@ test.each<[string, PutOptions]>([
   ["timeoutMs", { timeoutMs: 0 }],
   ["timeoutMs", { timeoutMs: Number.NaN }],
   ["timeoutMs", { timeoutMs: Number.POSITIVE_INFINITY }],
-])("a put whose %s cannot be is refused: %j", async (name, options) => {
+])("a put with an invalid %s is refused: %j", async (name, options) => {
   const c = testCluster();
   const client = await c.client();
   const error = await c.failure(client.put("/f", new Uint8Array(3), options));
@@ -26,7 +26,7 @@ test.each<[string, PutOptions]>([
   expect(c.sessions.calls).toEqual([]);
 });
 
-test("so is a read, a removal or a restoration", async () => {
+test("a read, a removal or a restoration with an invalid option is refused", async () => {
   const c = testCluster();
   const client = await c.client();
   const gets: readonly GetOptions[] = [{ version: -1 }, { version: 0.5 }, { version: 2 ** 53 }, { timeoutMs: -1 }];

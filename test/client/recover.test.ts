@@ -36,7 +36,7 @@ test.each([
   ["no SuperNode answers", { away: [1, 2, 3], dead: [2, 3] }, "no SuperNode answers"],
   ["all files have a quorum", { at: ["h1"], leader: 1, dead: [2] }, "all files have a quorum"],
   ["a partition has no survivor", { nodes: 4, away: [2, 3], dead: [2, 3, 4] }, "no replica of 1 partition is left"],
-])("it refuses if %s", (_, world, words) => {
+])("a recovery is refused if %s", (_, world, words) => {
   expect(() => plan(world)).toThrow(words);
 });
 

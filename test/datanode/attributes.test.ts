@@ -7,7 +7,7 @@ import { absentHead } from "../../src/core/register/head.ts";
 import { Kind } from "../../src/core/wire/messages.ts";
 import { checkMutate } from "../../src/datanode/check-request.ts";
 import { refusalOf } from "../support/refusal.ts";
-import { ending, movingCluster } from "./movers.ts";
+import { ending, movingCluster } from "./rename-faults.ts";
 
 const { cluster, client, other, until, put } = await movingCluster(3);
 

@@ -26,7 +26,7 @@ interface Common {
 }
 
 /** The directory is copied, and the copy is started at another address. */
-export interface Copied extends Common {
+export interface CopyScenario extends Common {
   readonly kind: "copied";
   /** What the process of the original does meanwhile. */
   readonly original: "is paused" | "is killed" | "runs on";
@@ -40,7 +40,7 @@ export interface Copied extends Common {
 }
 
 /** The directory as it was `ageMs` ago takes the place of the present one. */
-export interface PutBack extends Common {
+export interface PutBackScenario extends Common {
   readonly kind: "put back";
   readonly ageMs: number;
   readonly isSuperNodeUp: boolean;
@@ -49,7 +49,7 @@ export interface PutBack extends Common {
 }
 
 /** The process is stopped, and its directory is used at another address from then on. */
-export interface Moved extends Common {
+export interface MoveScenario extends Common {
   readonly kind: "moved";
   readonly signal: "SIGTERM" | "SIGKILL";
   /**
@@ -58,7 +58,7 @@ export interface Moved extends Common {
   readonly anotherDiesMs: number | null;
 }
 
-export type Variant = Copied | PutBack | Moved;
+export type Variant = CopyScenario | PutBackScenario | MoveScenario;
 
 export function variantOf(seed: number): Variant {
   const random = seededRandom(seed);
@@ -157,7 +157,7 @@ class Stage {
     await this.#cluster.waitFor(isWhole, WHOLE_MS);
   }
 
-  async #copied({ original, copyStarts, wakes, winnerRestarts }: Copied): Promise<ServerProcess> {
+  async #copied({ original, copyStarts, wakes, winnerRestarts }: CopyScenario): Promise<ServerProcess> {
     if (original === "is paused") this.#original.signal("SIGSTOP");
     if (original === "is killed") await this.#original.stop("SIGKILL");
     const copy = this.#copy();
@@ -198,7 +198,7 @@ class Stage {
     return loser;
   }
 
-  async #putBack({ ageMs, isSuperNodeUp }: PutBack): Promise<ServerProcess> {
+  async #putBack({ ageMs, isSuperNodeUp }: PutBackScenario): Promise<ServerProcess> {
     const dir = this.#dirOf(this.#original);
     this.#original.signal("SIGSTOP"); // like a snapshot of the disk
     cpSync(dir, `${dir}.older`, { recursive: true });
@@ -216,7 +216,7 @@ class Stage {
   }
 
   /** If another replica is missing, it waits and says for which one. Then an operator vouches for the end of the old process. */
-  async #moved({ signal, anotherDiesMs }: Moved): Promise<ServerProcess> {
+  async #moved({ signal, anotherDiesMs }: MoveScenario): Promise<ServerProcess> {
     await this.#original.stop(signal);
     const another = this.#another();
     if (anotherDiesMs === 0) await another.stop("SIGKILL");

@@ -6,7 +6,7 @@
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
-import type { Ready } from "../../src/host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
@@ -19,7 +19,7 @@ const FIRST_PORT = 7000;
 const HOST = /\b10\.0\.0\.(\d+)\b/g;
 const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|server|supernode|datanode|s3)\b/;
 
-type Line = Ready & Partial<S3Access>;
+type Line = ReadyLine & Partial<S3Access>;
 
 interface Server {
   readonly child: Bun.Subprocess<"ignore", "pipe", "inherit">;
@@ -169,7 +169,7 @@ export class TypedDocument implements AsyncDisposable {
     void readLines(child.stdout, (text) => {
       if (!text.includes('"ready"')) return;
       // `qdfs up` reports all of its servers in one line
-      const ready: Line & { readonly processes?: readonly Ready[] } = JSON.parse(text);
+      const ready: Line & { readonly processes?: readonly ReadyLine[] } = JSON.parse(text);
       server.ready.push(...(ready.processes ?? [ready]));
       this.#founded ??= server.ready.find(({ recoveryKey }) => recoveryKey !== undefined);
     });

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { MIB } from "../../src/core/limits.ts";
 import type { Network } from "./containers.ts";
-import { type Bucket, getObject, putObject, Running } from "./shell.ts";
+import { type Bucket, getObject, putObject, RunningProcess } from "./shell.ts";
 
 const SIZE_BYTES = 32 * MIB;
 
@@ -15,7 +15,7 @@ export async function chunkRoutes(network: Network, bucket: Bucket, scratch: str
   // Each put needs new bytes, because unchanged chunks are not stored again.
   const put = `head -c ${SIZE_BYTES} /dev/urandom > ${file}; ${putObject(bucket, file)}`;
   const receivedBytes = async (): Promise<number> => {
-    const counters = await new Running(["nsenter", `--net=${network.pathOf(1)}`, "cat", "/proc/net/dev"]).ok();
+    const counters = await new RunningProcess(["nsenter", `--net=${network.pathOf(1)}`, "cat", "/proc/net/dev"]).ok();
     return [...counters.matchAll(/: *(\d+)/g)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
   };
   const routeOf = async (command: string, fromClientBytes: number): Promise<Route> => {

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { bash, Running } from "./shell.ts";
+import { bash, RunningProcess } from "./shell.ts";
 
 /** Those that Docker leaves to a container. */
 const CAPABILITIES =
@@ -36,7 +36,7 @@ export class Network implements Disposable {
 
   /** Runs commands on the client. */
   async run(commands: string): Promise<string> {
-    return await new Running(["ip", "netns", "exec", this.#name, ...bash(commands)]).ok();
+    return await new RunningProcess(["ip", "netns", "exec", this.#name, ...bash(commands)]).ok();
   }
 
   [Symbol.dispose](): void {
@@ -74,7 +74,7 @@ export interface ContainerOptions {
 export class Container implements AsyncDisposable {
   readonly #id = uniqueName();
   readonly #runc: readonly string[];
-  readonly process: Running;
+  readonly process: RunningProcess;
 
   constructor(scratch: string, options: ContainerOptions) {
     const bundle = mkdtempSync(join(scratch, "bundle-"));
@@ -103,11 +103,11 @@ export class Container implements AsyncDisposable {
     for (const destination of options.tmpfs ?? [])
       spec.mounts.push({ destination, source: "tmpfs", type: "tmpfs", options: ["noexec", "nosuid", "nodev"] });
     writeFileSync(join(bundle, "config.json"), JSON.stringify(spec));
-    this.process = new Running([...this.#runc, "run", "--bundle", bundle, this.#id]);
+    this.process = new RunningProcess([...this.#runc, "run", "--bundle", bundle, this.#id]);
   }
 
-  exec(command: readonly string[], cwd = "/"): Running {
-    return new Running([...this.#runc, "exec", "--cwd", cwd, this.#id, ...command]);
+  exec(command: readonly string[], cwd = "/"): RunningProcess {
+    return new RunningProcess([...this.#runc, "exec", "--cwd", cwd, this.#id, ...command]);
   }
 
   async run(commands: string, cwd = "/"): Promise<string> {
@@ -116,7 +116,7 @@ export class Container implements AsyncDisposable {
 
   /** Signals process 1, and resolves with its exit code. */
   async stop(signal = "TERM"): Promise<number> {
-    await new Running([...this.#runc, "kill", this.#id, signal]).ended;
+    await new RunningProcess([...this.#runc, "kill", this.#id, signal]).ended;
     return await this.process.ended;
   }
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import type { Network } from "./containers.ts";
-import { bash, eventually, Running } from "./shell.ts";
+import { bash, eventually, RunningProcess } from "./shell.ts";
 
 export const API = { host: "10.0.0.254", port: 6443 };
 const CONTROLLERS = `statefulset deployment replicaset disruption endpointslice serviceaccount root-ca-cert-publisher garbagecollector
@@ -15,7 +15,7 @@ export class ControlPlane implements AsyncDisposable {
   readonly #directory: string;
   readonly #enter: readonly string[];
   readonly #env: Record<string, string>;
-  readonly #servers: Running[] = [];
+  readonly #servers: RunningProcess[] = [];
 
   /** `tools`: the directory with etcd, helm and the programs of Kubernetes. */
   constructor(directory: string, network: Network, tools: string) {
@@ -27,7 +27,7 @@ export class ControlPlane implements AsyncDisposable {
   async start(): Promise<void> {
     const cwd = this.#directory;
     const serve = (line: string) =>
-      this.#servers.push(new Running([...this.#enter, ...line.split(/\s+/)], { cwd, env: this.#env }));
+      this.#servers.push(new RunningProcess([...this.#enter, ...line.split(/\s+/)], { cwd, env: this.#env }));
     const token = randomUUID();
     const certificate = `-newkey rsa:2048 -nodes -subj /CN=api -addext subjectAltName=IP:${API.host} -keyout key -out cert`;
     run([...this.#enter, ...bash(`ip link set lo up; openssl req -x509 ${certificate}`)], cwd);
@@ -72,7 +72,7 @@ export class ControlPlane implements AsyncDisposable {
 
   /** Runs commands such as helm and kubectl as the administrator, at the top of the repository. */
   async run(commands: string): Promise<string> {
-    return await new Running([...this.#enter, ...bash(commands)], { cwd: ROOT, env: this.#env }).ok();
+    return await new RunningProcess([...this.#enter, ...bash(commands)], { cwd: ROOT, env: this.#env }).ok();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,10 +1,10 @@
 /** A Docker engine for one test, with its own socket, storage and network namespace. Needs root. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bash, eventually, Running } from "./shell.ts";
+import { bash, eventually, RunningProcess } from "./shell.ts";
 
 export class DockerEngine implements AsyncDisposable {
-  readonly #daemon: Running;
+  readonly #daemon: RunningProcess;
   readonly #enter: readonly string[];
   readonly #env: Record<string, string>;
 
@@ -27,7 +27,7 @@ export class DockerEngine implements AsyncDisposable {
     writeFileSync(join(directory, "daemon.json"), JSON.stringify(settings));
     // With empty directories in their places, the engine neither finds the machine's containerd nor leaves files behind.
     const start = "for path in /run /opt; do mount -t tmpfs tmpfs $path; done; exec dockerd --config-file ~/daemon.json";
-    this.#daemon = new Running([...this.#enter, "unshare", "--mount", ...bash(start)], { env: this.#env });
+    this.#daemon = new RunningProcess([...this.#enter, "unshare", "--mount", ...bash(start)], { env: this.#env });
   }
 
   async ready(): Promise<void> {
@@ -36,7 +36,7 @@ export class DockerEngine implements AsyncDisposable {
 
   /** Runs commands in the engine's network namespace, where its containers' ports are published. */
   async run(commands: string, cwd?: string): Promise<string> {
-    return await new Running([...this.#enter, ...bash(commands)], { cwd, env: this.#env }).ok();
+    return await new RunningProcess([...this.#enter, ...bash(commands)], { cwd, env: this.#env }).ok();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -13,7 +13,7 @@ import { LONG } from "../support/long.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
 import { decoded, PodRunner } from "./pod-runner.ts";
-import { type Bucket, block, eventually, getObjects, putObjects, Running } from "./shell.ts";
+import { type Bucket, block, eventually, getObjects, putObjects, RunningProcess } from "./shell.ts";
 
 const STEP_MS = 900_000;
 const BASE = "/api/v1/namespaces/storage";
@@ -101,18 +101,18 @@ function step(name: string, body: () => Promise<void>): void {
 async function imageArchive(): Promise<string> {
   const name = `qdfs-${VERSION}-linux-x64.oci.tar`;
   if (process.env.QDFS_RELEASE !== undefined) return realpathSync(join(process.env.QDFS_RELEASE, name));
-  await new Running(["npm", "run", "prepare"], { cwd: ROOT }).ok();
+  await new RunningProcess(["npm", "run", "prepare"], { cwd: ROOT }).ok();
   buildImage(join(DIST, "qdfs"), join(scratch, name), directory());
   return join(scratch, name);
 }
 
 describe.if(LONG)("the Helm chart", () => {
   beforeAll(async () => {
-    tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
+    tools = (await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
   }, STEP_MS);
 
   describe("with other values", () => {
-    const helm = (...words: string[]) => new Running([join(tools, "helm"), ...words], { cwd: ROOT }).ok();
+    const helm = (...words: string[]) => new RunningProcess([join(tools, "helm"), ...words], { cwd: ROOT }).ok();
     const render = async (values: string) => Bun.YAML.parse(await helm("template", "qdfs", "deploy/helm", "--set", values));
 
     test("passes Helm's lint, and has the version of qdfs", async () => {

@@ -31,7 +31,7 @@ import { LONG } from "../support/long.ts";
 import { chunkRoutes } from "./chunk-routes.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
-import { bash, block, eventually, get, getObjects, put, putObject, putObjects, Running } from "./shell.ts";
+import { bash, block, eventually, get, getObjects, put, putObject, putObjects, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, KEY, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
@@ -64,7 +64,7 @@ const release = once(async () => {
   if (process.env.QDFS_RELEASE !== undefined) return realpathSync(process.env.QDFS_RELEASE);
   const clone = join(scratch, "clone");
   run(["git", "clone", "--quiet", sources, clone]);
-  await new Running(bash(reference("release")), { cwd: clone }).ok();
+  await new RunningProcess(bash(reference("release")), { cwd: clone }).ok();
   return join(clone, "dist");
 });
 
@@ -81,7 +81,7 @@ const debian = once(async () => {
 
 describe.if(LONG)("installation", () => {
   beforeAll(async () => {
-    tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
+    tools = (await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
     scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-install-")));
     sources = directory();
     commit = commitSources(sources);
@@ -379,7 +379,7 @@ describe.if(LONG)("installation", () => {
 
     test("runs the service of deploy/compose.yaml, and answers MinIO's health checks", async () => {
       const compose = [join(tools, "docker-compose"), "-f", join(sources, "deploy/compose.yaml"), "config", "--format=json"];
-      const { minio } = JSON.parse(await new Running(compose, { env: KEY_VARIABLES }).ok()).services;
+      const { minio } = JSON.parse(await new RunningProcess(compose, { env: KEY_VARIABLES }).ok()).services;
       expect(minio.image).toBe(`qdfs:${VERSION}`);
       expect(existsSync(join(minio.build.context, minio.build.dockerfile))).toBe(true);
       const service = { command: minio.command, environment: minio.environment, volumes: { "/data": await namedVolume() } };
@@ -482,7 +482,7 @@ describe.if(LONG)("installation", () => {
       const file = join(sources, "deploy/compose-cluster.yaml");
       const compose = [join(tools, "docker-compose"), "-f", file, "config", "--format=json"];
       const { services } = JSON.parse(
-        await new Running(compose, { env: { ...KEY_VARIABLES, QDFS_CLUSTER_SECRET: secret } }).ok(),
+        await new RunningProcess(compose, { env: { ...KEY_VARIABLES, QDFS_CLUSTER_SECRET: secret } }).ok(),
       );
       using network = new Network(3);
       // In place of Docker's DNS.

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
-import { block, get, put, Running } from "./shell.ts";
+import { block, get, put, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, User } from "./user.ts";
 
 setDefaultTimeout(1_200_000); // an install downloads all dependencies, and compiles qdfs
@@ -23,7 +23,7 @@ test("the package's command says when the executable is missing, or is for anoth
   const root = join(scratch, "a package");
   cpSync(join(ROOT, "deploy/npm"), join(root, "deploy/npm"), { recursive: true });
   symlinkSync(join(root, "deploy/npm/qdfs"), join(scratch, "qdfs"));
-  const qdfs = (): Promise<string> => new Running([join(scratch, "qdfs"), "two words"]).ok();
+  const qdfs = (): Promise<string> => new RunningProcess([join(scratch, "qdfs"), "two words"]).ok();
   await expect(qdfs()).rejects.toThrow("without building it");
   mkdirSync(join(root, "dist"));
   writeFileSync(join(root, "dist/qdfs"), '#!/bin/sh\necho "$1"\n', { mode: 0o755 });

@@ -13,7 +13,7 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { LONG } from "../support/long.ts";
 import { MockGitHub, REPOSITORY, TOKEN } from "./mock-github.ts";
-import { bash, eventually, Running } from "./shell.ts";
+import { bash, eventually, RunningProcess } from "./shell.ts";
 
 const COMMIT = "1234abcd".repeat(5);
 const USER = "owner";
@@ -49,12 +49,15 @@ describe.if(LONG)("publishing", () => {
   let built: string;
   let dist: string;
   let image: string;
-  let registry: Running;
+  let registry: RunningProcess;
   let github: MockGitHub;
 
   const directory = () => mkdtempSync(join(scratch, "dir-"));
   const shell = (commands: string, variables = {}) =>
-    new Running(bash(commands), { cwd: ROOT, env: { PATH: `${tools}:${process.env.PATH}`, HOME: scratch, ...variables } }).ok();
+    new RunningProcess(bash(commands), {
+      cwd: ROOT,
+      env: { PATH: `${tools}:${process.env.PATH}`, HOME: scratch, ...variables },
+    }).ok();
   const inspect = (flags: string, tag: string) =>
     shell(`skopeo inspect --raw --tls-verify=false --creds ${USER}:${TOKEN} ${flags} docker://${image}:${tag}`);
   const publish = (variables = {}, flags = "") =>
@@ -84,7 +87,7 @@ describe.if(LONG)("publishing", () => {
   }
 
   beforeAll(async () => {
-    tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
+    tools = (await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
     scratch = mkdtempSync(join(tmpdir(), "qdfs-publish-test-"));
     built = directory();
     for (const name of BUILT_FILES) writeFileSync(join(built, name), `the content of ${name}`);
@@ -107,7 +110,7 @@ describe.if(LONG)("publishing", () => {
     const auth = { htpasswd: { realm: "test", path: join(scratch, "htpasswd") } };
     const settings = { version: "0.1", http: { addr }, storage: { filesystem: { rootdirectory: directory() } }, auth };
     writeFileSync(join(scratch, "registry.yml"), JSON.stringify(settings));
-    registry = new Running([join(tools, "../docker/usr/bin/docker-registry"), "serve", join(scratch, "registry.yml")]);
+    registry = new RunningProcess([join(tools, "../docker/usr/bin/docker-registry"), "serve", join(scratch, "registry.yml")]);
     github = new MockGitHub();
     github.registryUrl = `http://${addr}`;
     image = `${addr}/example/qdfs`;

@@ -14,7 +14,7 @@ export function block(document: string, name: string): string {
 }
 
 /** A process that runs in the background. */
-export class Running implements AsyncDisposable {
+export class RunningProcess implements AsyncDisposable {
   readonly #child: Bun.Subprocess<"ignore", "pipe", "pipe">;
   /** Its exit code, once it has ended and all its output is read. */
   readonly ended: Promise<number>;

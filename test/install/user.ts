@@ -4,7 +4,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, sym
 import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { bash, get, getObjects, put, putObjects, Running } from "./shell.ts";
+import { bash, get, getObjects, put, putObjects, RunningProcess } from "./shell.ts";
 
 export const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };
 const ABSENT = /^(bun|qdfs|python|make|g?cc|[gc]\+\+|clang)/;
@@ -49,10 +49,10 @@ export class User {
     };
   }
 
-  start(commands: string, directory = "."): Running {
+  start(commands: string, directory = "."): RunningProcess {
     const cwd = join(this.home, directory);
     mkdirSync(cwd, { recursive: true });
-    return new Running(bash(commands), { cwd, env: this.#env });
+    return new RunningProcess(bash(commands), { cwd, env: this.#env });
   }
 
   async run(commands: string, directory = "."): Promise<string> {

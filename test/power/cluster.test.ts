@@ -16,7 +16,7 @@ import { drive } from "../../src/verify/bench/drive.ts";
 import { codedContents } from "../../src/verify/chaos/contents.ts";
 import { badCopies, compareAll, whole } from "../../src/verify/chaos/final.ts";
 import { Judge } from "../../src/verify/chaos/judge.ts";
-import { Recoding, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
+import { RecodingSchedule, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
 import { Workload } from "../../src/verify/chaos/workload.ts";
 import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
@@ -132,7 +132,7 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
     await using cluster = await startOn(disks, NODES, { env: { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}`, ...encrypted } });
     await withClient(cluster.nodes, async (client) => {
       expect((await client.status()).nodes.map(({ node }) => node.encrypted ?? false)).toEqual(NODES.map(() => kind !== "plain"));
-      const recoding = new Recoding(CODE, { client, runtime, say: () => {} });
+      const recoding = new RecodingSchedule(CODE, { client, runtime, say: () => {} });
       await recoding.begin();
       // The third outage strikes all servers on the way to copies, and the fourth on the way back.
       const beforeOutage = async (index: number): Promise<void> => {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { checkRoom } from "../../src/cli/administration/room-check.ts";
 import { withHolders } from "../../src/core/cluster/capacity/holders.ts";
 import { shortagesOf } from "../../src/core/cluster/capacity/room.ts";
-import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/moves.ts";
+import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/rebalance-plan.ts";
 import { partitionsOf, withStanding } from "../../src/core/cluster/membership/leave.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/core/limits.ts";
 import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";

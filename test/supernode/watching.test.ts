@@ -4,7 +4,7 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
 import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
 import type { WatchReply } from "../../src/core/wire/messages.ts";
-import { Watching } from "../../src/supernode/catalogue/watching.ts";
+import { WatchService } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
@@ -113,7 +113,7 @@ async function run(steps: readonly (readonly [what: number, which: number])[]): 
   const store = new MemoryCatalogueStore();
   const runtime = new FakeRuntime();
   const bookmarks = { isAlone: true, atEnd: () => [] };
-  const watching = new Watching({ runtime, catalogue: { watch: () => () => undefined }, store, bookmarks }, 2);
+  const watching = new WatchService({ runtime, catalogue: { watch: () => () => undefined }, store, bookmarks }, 2);
   const files = new Map<string, Model>(PATHS.map((path) => [path, { counter: 0, chain: 0, last: 0, kept: [] }]));
   const written = new Set<string>();
   const end = async () => (await watching.watch({ prefix: "/", after: "" })).position;

@@ -110,14 +110,14 @@ function parsed(text: string): Token {
 }
 
 /** What the replica of a file has answered to a read. */
-export interface Known {
+export interface KnownReplicaState {
   readonly path: Path;
   readonly held: Held;
   readonly map: ClusterMap;
 }
 
 /** What DataNodes send each other, with evil intent. `node` signs the ballots. */
-export function forgeries({ path, held }: Known, node: number): Readonly<Record<string, RequestBody>> {
+export function forgeries({ path, held }: KnownReplicaState, node: number): Readonly<Record<string, RequestBody>> {
   const ballot: Ballot = { ...held.ballot, counter: held.ballot.counter + 1_000, node };
   const of = { partition: 0, number: 1 };
   return {
@@ -135,7 +135,7 @@ export function forgeries({ path, held }: Known, node: number): Readonly<Record<
 }
 
 /** What only a SuperNode sends to DataNodes. */
-export function commands({ map }: Known): Readonly<Record<string, RequestBody>> {
+export function commands({ map }: KnownReplicaState): Readonly<Record<string, RequestBody>> {
   const nodes = map.nodes.map((node) => ({ ...node, grpc: "127.0.0.1:9", http: "127.0.0.1:9" }));
   const forged = mapCodec.encode({ ...map, version: map.version + 1_000, nodes });
   return {
@@ -145,7 +145,7 @@ export function commands({ map }: Known): Readonly<Record<string, RequestBody>> 
 }
 
 /** Calls that only administrators or other servers may make. */
-export function calls(who: Intruder, supernode: string, dataNode: string, { path, map }: Known) {
+export function calls(who: Intruder, supernode: string, dataNode: string, { path, map }: KnownReplicaState) {
   const { clusterId, generation } = map;
   const [control, member] = [who.server(supernode), who.server(dataNode)];
   const key = new Uint8Array(44);
@@ -170,7 +170,7 @@ export function calls(who: Intruder, supernode: string, dataNode: string, { path
 }
 
 /** Calls of a DataNode that is not the caller. */
-export function impostures(who: Intruder, supernode: string, { map }: Known) {
+export function impostures(who: Intruder, supernode: string, { map }: KnownReplicaState) {
   const { clusterId } = map;
   const control = who.server(supernode);
   const join = { ...joinRequest({ number: 2, diskId: "invented", grpc: "127.0.0.1:9" }), clusterId };

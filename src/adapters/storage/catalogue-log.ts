@@ -35,7 +35,7 @@ const STEPS_MAX = 8;
 export const SEQUENCE_LEAP = 1_000_000_000;
 
 /** An entry of the catalogue. `steps`: undefined if it is not in the log. */
-export interface Logged {
+export interface LoggedFile {
   readonly file: CatalogueFile;
   readonly steps: Steps | undefined;
 }
@@ -44,7 +44,7 @@ export interface Logged {
 export type LogDraft = { -readonly [Field in keyof CatalogueLog]: CatalogueLog[Field] };
 
 /** Notes that `file` is listed instead of `before`, and returns its steps. */
-export function noteListed(log: LogDraft, before: Logged | undefined, file: ListedFile): Steps | undefined {
+export function noteListed(log: LogDraft, before: LoggedFile | undefined, file: ListedFile): Steps | undefined {
   if (isInternalName(file.path) || isMarker(file.path)) return undefined;
   const steps = stepsWith(before, file, log.sequence + 1);
   log.sequence = Math.max(log.sequence, sequenceOf(steps));
@@ -55,7 +55,7 @@ export function noteListed(log: LogDraft, before: Logged | undefined, file: List
  * Notes that the entry is removed. If its deletion was never listed, nobody who reads the log has seen it. The entry can be about
  * an earlier deletion, after which the file was restored.
  */
-export function noteErased(log: LogDraft, { file, steps }: Logged, { ballot, wasDeleted }: ErasedFile): void {
+export function noteErased(log: LogDraft, { file, steps }: LoggedFile, { ballot, wasDeleted }: ErasedFile): void {
   if (steps === undefined) return;
   const isUnseen = wasDeleted === true && !(file.tombstone && compareBallots(file.ballot, ballot) === 0);
   if (isUnseen) log.sequence += 1;
@@ -68,7 +68,7 @@ export function sequenceOf(steps: Steps | undefined): number {
 }
 
 /** Returns the file's steps after this listing. If the file has no new version, the steps are unchanged. */
-function stepsWith(before: Logged | undefined, file: ListedFile, sequence: number): Steps {
+function stepsWith(before: LoggedFile | undefined, file: ListedFile, sequence: number): Steps {
   const { last = file.version } = file;
   const steps = before?.steps;
   if (before === undefined || steps === undefined || !goesOn(before.file, steps.last, file))

@@ -1,7 +1,7 @@
 /** Checks values read from a database. A value that cannot be right means that the database is damaged. */
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
-import type { Followed } from "../../core/datanode-ports.ts";
+import type { FollowedSuperNode } from "../../core/datanode-ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
 import type { Ballot, ClusterMap, HeardDisk, Run } from "../../core/wire/messages.ts";
 import { damaged } from "./sqlite/sqlite.ts";
@@ -26,7 +26,7 @@ export function storedCount(value: unknown, what: string, database: string): num
 
 const FOLLOWED = /^(\d{1,10}) (\S+) (\S+)$/;
 
-export function followedText({ generation, incarnation, supernode }: Followed): string {
+export function followedText({ generation, incarnation, supernode }: FollowedSuperNode): string {
   return `${generation} ${incarnation} ${supernode}`;
 }
 
@@ -34,7 +34,7 @@ export function followedText({ generation, incarnation, supernode }: Followed): 
  * Marks the followed SuperNode as a recovery. Earlier releases accept no further word in `followedText`, so the mark is stored
  * apart. It repeats that text, so that it no longer applies when such a release has followed another SuperNode.
  */
-export function recoveryText(followed: Followed): string {
+export function recoveryText(followed: FollowedSuperNode): string {
   return followed.isRecovery ? followedText(followed) : "";
 }
 
@@ -42,7 +42,7 @@ export function recoveryText(followed: Followed): string {
  * Parses the stored record of the SuperNode that this DataNode follows. Undefined if none is stored.
  * @throws QdfsError DATA_DIR_UNUSABLE
  */
-export function followedIn(value: unknown, recovery: unknown, database: string): Followed | undefined {
+export function followedIn(value: unknown, recovery: unknown, database: string): FollowedSuperNode | undefined {
   if (value === undefined) return undefined;
   const [, generation, incarnation, supernode] = FOLLOWED.exec(String(value)) ?? [];
   if (generation === undefined || incarnation === undefined || supernode === undefined)

@@ -7,7 +7,7 @@
 import { untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import { type Accepted, acceptedAt, descriptorLimit, lowestFreeDescriptor } from "./descriptors.ts";
+import { type AcceptedSocket, acceptedAt, descriptorLimit, lowestFreeDescriptor } from "./descriptors.ts";
 import { OpenLimit } from "./open-limit.ts";
 
 const WARN_MS = 60_000;
@@ -82,7 +82,7 @@ export class ConnectionGuard {
     this.#shed(overdue, scarce / 2);
   }
 
-  #shed(unproved: readonly Accepted[], keptMax: number): void {
+  #shed(unproved: readonly AcceptedSocket[], keptMax: number): void {
     const { clock, log } = this.#runtime;
     const byAddress = [...Map.groupBy(unproved, ({ address }) => address).values()].sort((a, b) => a.length - b.length);
     const slots = new OpenLimit("connections", keptMax);
@@ -97,6 +97,6 @@ export class ConnectionGuard {
   }
 }
 
-function keyOf({ address, port }: Pick<Accepted, "address" | "port">): string {
+function keyOf({ address, port }: Pick<AcceptedSocket, "address" | "port">): string {
   return `${address} ${port}`;
 }

@@ -3,7 +3,7 @@ import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
 import { type LibcCalls, loadLibc } from "../runtime/libc.ts";
 
-export interface Accepted {
+export interface AcceptedSocket {
   /** The peer's address. */
   readonly address: string;
   readonly port: number;
@@ -97,7 +97,7 @@ export function sinceLastSentMs(socket: object): number | undefined {
 }
 
 /** The connections that others have made to this port. Throws if the C library cannot be called. */
-export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] {
+export function acceptedAt(ownPort: number, limit: number): readonly AcceptedSocket[] {
   libc ??= loadLibc(SOCKET_CALLS);
   const { getsockname, getpeername, shutdown } = libc;
   const [name, size] = [Buffer.alloc(SOCKADDR_BYTES), new Uint32Array(1)];
@@ -109,7 +109,7 @@ export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] 
     const isInternet = call(descriptor, name, size) === 0 && [AF_INET, AF_INET6].includes(name.readUInt16LE(0));
     return isInternet ? name.readUInt16BE(2) : undefined;
   };
-  const accepted: Accepted[] = [];
+  const accepted: AcceptedSocket[] = [];
   for (const descriptor of openDescriptors(limit)) {
     const port = portBy(getsockname, descriptor) === ownPort ? portBy(getpeername, descriptor) : undefined;
     if (port !== undefined) accepted.push({ address: addressIn(name), port, end: () => void shutdown(descriptor, SHUT_RDWR) });

@@ -11,7 +11,7 @@ import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../l
 import type { Output } from "../output/output.ts";
 import { arrange, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
 import { definitionsOf, lastWordOf, runnablesOf, select } from "../parsing/subcommands.ts";
-import type { Runnable } from "../parsing/verb.ts";
+import type { RunnableCommand } from "../parsing/verb.ts";
 
 /**
  * What each shell runs. All of them ask `qdfs completion words` how to complete the last word. In bash, the script must quote
@@ -151,7 +151,7 @@ function locationAt(
   return { location: parseLocation(`${split.at(-2)}:${word === ":" ? "" : word}`), prefix: "" };
 }
 
-function flagsOf(runnables: readonly Runnable[]) {
+function flagsOf(runnables: readonly RunnableCommand[]) {
   const definitions = definitionsOf(runnables);
   const flags = definitions.flatMap(({ options }) =>
     options.flatMap(({ definition }) => definition.split(" ")[0]?.split(",") ?? []),

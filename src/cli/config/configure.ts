@@ -15,7 +15,7 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 /** A flag whose value comes from the environment or the configuration file instead of the command line. */
-export interface Configured {
+export interface ConfiguredFlag {
   readonly flag: string;
   readonly value: boolean | readonly string[];
   /** Where the value came from: the variable's name, or `FILE:LINE`. */
@@ -31,7 +31,7 @@ export async function configure(
   server: string,
   typed: readonly string[],
   env: Environment,
-): Promise<readonly Configured[]> {
+): Promise<readonly ConfiguredFlag[]> {
   const file = typed.findLast((word) => word.startsWith(`${CONFIG}=`))?.slice(CONFIG.length + 1) ?? env.QDFS_CONFIG;
   const sources = [
     fromEnvironment(await settingsFor(verbs, server), env),
@@ -45,7 +45,7 @@ export async function configure(
   });
 }
 
-export function asArguments({ flag, value }: Configured): readonly string[] {
+export function asArguments({ flag, value }: ConfiguredFlag): readonly string[] {
   if (value === true) return [flag];
   if (value === false) return flag.startsWith("--no-") ? [] : [flag.replace("--", "--no-")];
   return value.map((one) => `${flag}=${one}`);
@@ -55,7 +55,7 @@ export function asArguments({ flag, value }: Configured): readonly string[] {
  * Begins the message of a usage error with the places of the settings that it is about. Other errors stay as they are,
  * and so do those that have an `origin` in their details.
  */
-export function withOrigins(error: unknown, configured: readonly Configured[]): unknown {
+export function withOrigins(error: unknown, configured: readonly ConfiguredFlag[]): unknown {
   if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE || detailsOf(error).origin !== undefined) return error;
   const { code, message, details } = error;
   // Find the flags that the message names, ignoring any inside quoted user input.
@@ -80,7 +80,7 @@ async function settingsFor(verbs: readonly Verb[], server: string): Promise<read
   return settingsOf(command);
 }
 
-function fromEnvironment(settings: readonly Setting[], env: Environment): readonly Configured[] {
+function fromEnvironment(settings: readonly Setting[], env: Environment): readonly ConfiguredFlag[] {
   return settings.flatMap((setting) => {
     const { flag, variable } = setting;
     const text = unquoted(env[variable] ?? "");
@@ -96,7 +96,7 @@ function fromEnvironment(settings: readonly Setting[], env: Environment): readon
 }
 
 /** The settings in the server's own table, and those above the first table. The tables of other servers are only checked. */
-async function fromFile(verbs: readonly Verb[], file: TomlFile, server: string): Promise<readonly (readonly Configured[])[]> {
+async function fromFile(verbs: readonly Verb[], file: TomlFile, server: string): Promise<readonly (readonly ConfiguredFlag[])[]> {
   const servers = new Map(await Promise.all(SERVERS.map(async (name) => [name, await settingsFor(verbs, name)] as const)));
   const entries = Object.entries(file.root);
   const shared = Object.fromEntries(entries.filter(([, value]) => !isTable(value)));
@@ -115,7 +115,12 @@ async function fromFile(verbs: readonly Verb[], file: TomlFile, server: string):
   return [...tables, common];
 }
 
-function fromTable(file: TomlFile, above: readonly string[], table: Table, settings: readonly Setting[]): readonly Configured[] {
+function fromTable(
+  file: TomlFile,
+  above: readonly string[],
+  table: Table,
+  settings: readonly Setting[],
+): readonly ConfiguredFlag[] {
   return Object.entries(table).map(([key, given]) => {
     const keys = [...above, key];
     const setting = settings.find((one) => one.key === key);
@@ -138,7 +143,7 @@ function fromTable(file: TomlFile, above: readonly string[], table: Table, setti
 }
 
 /** Converts a TOML value for a setting. Returns undefined if it has the wrong type. */
-function valueFor({ kind }: Setting, given: unknown): Configured["value"] | undefined {
+function valueFor({ kind }: Setting, given: unknown): ConfiguredFlag["value"] | undefined {
   if (kind === "switch") return typeof given === "boolean" ? given : undefined;
   const items: readonly unknown[] = kind === "list" && Array.isArray(given) ? given : [given];
   return items.every((item) => typeof item === "string" || typeof item === "number") ? items.map(String) : undefined;

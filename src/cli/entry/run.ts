@@ -17,7 +17,7 @@ import { unknownCommand } from "../parsing/other-names.ts";
 import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "../parsing/slips.ts";
 import { definitionsOf, requireRunnable, select } from "../parsing/subcommands.ts";
 import { asUsageError } from "../parsing/usage-error.ts";
-import type { CommandContext, Runnable, Verb } from "../parsing/verb.ts";
+import type { CommandContext, RunnableCommand, Verb } from "../parsing/verb.ts";
 import { watchSignals } from "../process/signals.ts";
 import { endTracing } from "../process/tracing.ts";
 import { overview } from "./overview.ts";
@@ -82,7 +82,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   return await (SERVERS.includes(verb.name) && process.env[PARENT_ENV] === undefined ? runServer : run)(verb, runnable, typed);
 }
 
-async function runServer(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
+async function runServer(verb: Verb, runnable: RunnableCommand, typed: readonly string[]): Promise<Exit> {
   const { asArguments, configure, withOrigins } = await import("../config/configure.ts");
   const flags = beforeDashes(arrange(typed, valueFlagsOf(definitionsOf([runnable]))));
   const configured = await configure(VERBS, verb.name, flags, process.env);
@@ -95,7 +95,7 @@ async function runServer(verb: Verb, runnable: Runnable, typed: readonly string[
   }
 }
 
-async function run(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
+async function run(verb: Verb, runnable: RunnableCommand, typed: readonly string[]): Promise<Exit> {
   const { command, locations } = await parse(verb, runnable, typed);
   const message = remoteLookalike(verb.name, locations);
   if (message !== undefined) new Output({ json: command.json, quiet: false, verbose: false }).warning(message, { message });
@@ -109,7 +109,7 @@ async function run(verb: Verb, runnable: Runnable, typed: readonly string[]): Pr
 /** Parses a command line. `locations` in the result are the arguments as they were typed, without flags. */
 async function parse(
   verb: Verb,
-  runnable: Runnable,
+  runnable: RunnableCommand,
   rest: readonly string[],
 ): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
   const cli = Cli.from<CommandContext>(runnable.command, { binaryName: "qdfs" });

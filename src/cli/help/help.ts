@@ -4,12 +4,12 @@ import { assert } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { SERVERS } from "../config/settings.ts";
 import { definitionsOf, lastWordOf, type Selection } from "../parsing/subcommands.ts";
-import type { CommandGroup, Runnable, Verb } from "../parsing/verb.ts";
+import type { CommandGroup, RunnableCommand, Verb } from "../parsing/verb.ts";
 import { groupFlags } from "./flag-groups.ts";
 import { commandLines, paragraphs, type Term, termList, wrap } from "./layout.ts";
 
 /** How a command is called, and its flags. */
-export function syntaxOf(runnable: Runnable): { readonly usage: string; readonly flags: readonly Term[] } {
+export function syntaxOf(runnable: RunnableCommand): { readonly usage: string; readonly flags: readonly Term[] } {
   const { name, args } = runnable;
   const [definition] = definitionsOf([runnable]);
   return {
@@ -26,7 +26,7 @@ export function helpOf(verb: Verb, { group, runnable }: Selection): string {
 }
 
 /** The help of one command: usage, examples, details and flags, all from its class. */
-function commandHelp(runnable: Runnable): string {
+function commandHelp(runnable: RunnableCommand): string {
   const { usage, flags } = syntaxOf(runnable);
   const { details = "", examples = [] } = runnable.command.usage ?? {};
   const groups = SERVERS.includes(runnable.name) ? groupFlags(flags) : [{ title: "Flags", flags }];

@@ -16,7 +16,7 @@ import { riskOf } from "../../core/cluster/capacity/storage-plan.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { NodeState, type SetStorageRequest } from "../../core/wire/messages.ts";
 import { readSecretFile } from "../../host/local/small-file.ts";
-import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../host/minio/move-record.ts";
+import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../host/minio/migration-record.ts";
 import { MinioVolume } from "../../host/minio/volume.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import { dataNodePort } from "../../host/supervisor/machines/disk-plan.ts";

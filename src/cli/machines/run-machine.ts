@@ -4,7 +4,7 @@ import type { Client } from "../../client/client.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, formatMany } from "../../core/base/units.ts";
 import type { SetStorageRequest } from "../../core/wire/messages.ts";
-import { hasMoveRecord } from "../../host/minio/move-record.ts";
+import { hasMoveRecord } from "../../host/minio/migration-record.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";

@@ -24,7 +24,7 @@ const NONE: Progress = {
   stop: () => {},
 };
 
-export interface Reached {
+export interface ProgressPoint {
   readonly done: number;
   /** The total amount of work, or undefined if it is unknown. */
   readonly total: number | undefined;
@@ -33,7 +33,7 @@ export interface Reached {
 }
 
 /** `[=====     ] 50%  1.0 GiB of 2.0 GiB  100 MiB/s  10 s left` */
-export function formatProgress(unit: Unit, { done, total, elapsedMs }: Reached): string {
+export function formatProgress(unit: Unit, { done, total, elapsedMs }: ProgressPoint): string {
   const show = (amount: number) => (unit === "bytes" ? formatSize(Math.round(amount)) : formatCount(Math.round(amount)));
   const words: string[] = [];
   if (total === undefined || total <= 0) words.push(unit === "bytes" ? show(done) : `${show(done)} files`);

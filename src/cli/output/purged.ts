@@ -1,11 +1,15 @@
 /** The result of a purge, for people. */
 
-import type { Purged } from "../../client/admin/purge.ts";
+import type { PurgeOutcome } from "../../client/admin/purge.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import type { PurgeScope } from "../../core/wire/purge.ts";
 
-export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">, dryRun: boolean): string {
+export function formatPurged(
+  purged: PurgeOutcome,
+  kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">,
+  dryRun: boolean,
+): string {
   const parts = [
     ...(kinds.trash ? [`${formatMany(purged.trashFiles, "deleted file")} (${formatSize(purged.trashBytes)})`] : []),
     ...(kinds.versions || purged.oldVersions > 0
@@ -19,7 +23,7 @@ export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "
 }
 
 /** @throws QdfsError NODE_UNREACHABLE, QUORUM_UNAVAILABLE: the purge is not complete. The message says who holds it up */
-export function requirePurged({ absent, waitingTombstones, failures, causes, movingPartitions }: Purged): void {
+export function requirePurged({ absent, waitingTombstones, failures, causes, movingPartitions }: PurgeOutcome): void {
   if (absent.length + waitingTombstones + failures + movingPartitions === 0) return;
   const reasons = absent.map(({ node, why }) => `${node} did not take part, and keeps its copies: ${why}`);
   if (waitingTombstones > 0)

@@ -5,7 +5,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { arrange, beforeDashes, valueFlagsOf } from "./arguments.ts";
 import { nearestOf } from "./nearest.ts";
 import { refuseEmpty, refuseGarbledFlags } from "./slips.ts";
-import type { CommandGroup, Runnable, Verb } from "./verb.ts";
+import type { CommandGroup, RunnableCommand, Verb } from "./verb.ts";
 
 /** Words with the same meaning. If a group has one of them, it is suggested for the others. */
 const SYNONYMS: readonly (readonly string[])[] = [
@@ -19,7 +19,7 @@ export interface Selection {
   /** Undefined for a verb without subcommands. */
   readonly group: CommandGroup | undefined;
   /** Undefined if the verb is a group, and the words name none of its subcommands. */
-  readonly runnable: Runnable | undefined;
+  readonly runnable: RunnableCommand | undefined;
   /** The word in the position of the subcommand, if there is one. */
   readonly word: string | undefined;
   /** The other words. */
@@ -27,17 +27,17 @@ export interface Selection {
 }
 
 /** All commands that begin with this verb. */
-export async function runnablesOf(verb: Verb): Promise<readonly Runnable[]> {
+export async function runnablesOf(verb: Verb): Promise<readonly RunnableCommand[]> {
   const loaded = await verb.load();
   return "subcommands" in loaded ? loaded.subcommands : [{ ...verb, command: loaded }];
 }
 
-export function definitionsOf(runnables: readonly Runnable[]): readonly Definition[] {
+export function definitionsOf(runnables: readonly RunnableCommand[]): readonly Definition[] {
   return runnables.flatMap(({ command }) => Cli.from(command, { binaryName: "qdfs" }).definitions());
 }
 
 /** The last word of a command's name: `create` for `token create`. */
-export function lastWordOf({ name }: Runnable): string {
+export function lastWordOf({ name }: RunnableCommand): string {
   return name.slice(name.lastIndexOf(" ") + 1);
 }
 
@@ -56,7 +56,7 @@ export async function select(verb: Verb, words: readonly string[]): Promise<Sele
 }
 
 /** The selected command, or the group's default. @throws QdfsError BAD_USAGE, BAD_PATH */
-export function requireRunnable(verb: Verb, { group, runnable, word }: Selection): Runnable {
+export function requireRunnable(verb: Verb, { group, runnable, word }: Selection): RunnableCommand {
   const subcommands = group?.subcommands ?? [];
   const found = word === undefined ? (runnable ?? subcommands.find(({ name }) => name === group?.byDefault)) : runnable;
   if (found !== undefined) return found;

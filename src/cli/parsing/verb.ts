@@ -28,7 +28,7 @@ export interface Verb extends Described {
 }
 
 /** A command that can be run. Its name is the complete path, as in `put` or `token create`. */
-export interface Runnable extends Described {
+export interface RunnableCommand extends Described {
   readonly command: CommandClass<CommandContext>;
   /** Flags of other subcommands of the group that a release accepted here without effect. They are dropped before parsing. */
   readonly ignoredFlags?: readonly string[];
@@ -36,7 +36,7 @@ export interface Runnable extends Described {
 
 /** Subcommands, and the help text that they share. See commands/access/cluster.ts for a short example. */
 export interface CommandGroup extends Required<Pick<Usage, "details" | "examples">> {
-  readonly subcommands: readonly Runnable[];
+  readonly subcommands: readonly RunnableCommand[];
   /** The name of the subcommand that runs if the command line names none. */
   readonly byDefault?: string;
   /** The name of the subcommand that runs if a URL stands in the place of a subcommand. */

@@ -26,7 +26,7 @@ import { formatKey } from "./source.ts";
 
 const SIZE_UNITS = ["", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
-export interface Exported {
+export interface ProvisioningExport {
   readonly text: string;
   /** The same file as JSON. */
   readonly tables: Readonly<Record<string, Readonly<Record<string, object>>>>;
@@ -35,7 +35,7 @@ export interface Exported {
 }
 
 /** @throws BucketError ServiceUnavailable; QdfsError ACCESS_DENIED */
-export async function exportStore(client: Client, runtime: Runtime): Promise<Exported> {
+export async function exportStore(client: Client, runtime: Runtime): Promise<ProvisioningExport> {
   const [buckets, users] = await Promise.all([readBuckets(client, runtime), readUsers(client, runtime)]);
   const warnings: string[] = [];
   const entries: Entry[] = [];

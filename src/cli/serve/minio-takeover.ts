@@ -6,13 +6,13 @@ import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import type { Timers } from "../../core/ports.ts";
 import { author } from "../../host/local/author.ts";
 import { requireKeyOfVolume } from "../../host/minio/encrypted-record.ts";
-import { formatContents } from "../../host/minio/move.ts";
-import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../host/minio/move-record.ts";
+import { formatContents } from "../../host/minio/migration.ts";
+import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../host/minio/migration-record.ts";
 import { Pace } from "../../host/minio/pace.ts";
-import type { Removed } from "../../host/minio/remove.ts";
+import type { RemovalCounts } from "../../host/minio/remove.ts";
 import { MinioVolume, type VolumeFlags } from "../../host/minio/volume.ts";
 import { withPolicyAuthor } from "../administration/policy-author.ts";
-import { MoveReport } from "../output/move-report.ts";
+import { MoveReport } from "../output/migration-report.ts";
 import type { Output } from "../output/output.ts";
 import { minioKey } from "./s3-access.ts";
 import { serveStandby } from "./standby.ts";
@@ -113,7 +113,7 @@ export class MinioTakeover implements StartupHooks {
     signal.addEventListener("abort", () => cancel(), { once: true });
   }
 
-  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, fetched, areRecordsKept }: Removed): void {
+  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, fetched, areRecordsKept }: RemovalCounts): void {
     if (withoutCopy > 0) {
       const text = `--remove-minio kept ${formatMany(withoutCopy, "object")} whose copy is missing or damaged`;
       const advice = "If `qdfs doctor` finds nothing, they were deleted in qdfs, and you can delete MinIO's buckets yourself";

@@ -3,10 +3,10 @@ import { lookup } from "node:dns/promises";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount, parseDuration, parseSeconds } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { loadAwsProfile } from "../../frontends/s3/import/aws-profile.ts";
-import { parseBucketUrl } from "../../frontends/s3/import/bucket-url.ts";
 import type { RunOptions, SourceService } from "../../frontends/s3/mirror/run.ts";
 import { listBuckets, RemoteSource } from "../../frontends/s3/mirror/source.ts";
+import { loadAwsProfile } from "../../frontends/s3-client/aws-profile.ts";
+import { parseBucketUrl } from "../../frontends/s3-client/bucket-url.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 export const EVERY_DEFAULT = "5m";

@@ -8,7 +8,7 @@ import { messageOf } from "../../core/base/errors.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
-import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { UpCluster, type UpClusterOptions } from "../../host/supervisor/up-cluster.ts";
 import { unstartedNodes } from "../../host/supervisor/up-directory.ts";
 import { storedSuperNodes } from "../../host/supervisor/up-supernodes.ts";
@@ -28,7 +28,7 @@ export class SelfRestoringCluster {
   }
 
   /** @throws QdfsError as UpCluster.start */
-  async start(): Promise<readonly Ready[]> {
+  async start(): Promise<readonly ReadyLine[]> {
     const { dataDir, nodes, restored, say } = this.#options;
     try {
       return await this.#cluster.start();

@@ -4,13 +4,13 @@ import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { join, resolve } from "node:path";
 import { Option } from "clipanion";
-import type { Founded } from "../../core/access/founding.ts";
+import type { FoundingSecrets } from "../../core/access/founding.ts";
 import { type Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Launch } from "../../core/wire/messages.ts";
-import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { accessLogOptions, openedAccessLog } from "../flags/access-log-flags.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { DEFAULTS, HOST_DEFAULT } from "../flags/defaults.ts";
@@ -40,7 +40,7 @@ interface Server {
   drain(): Promise<void>;
 }
 
-export interface Listening {
+export interface ListenAddresses {
   readonly host: string;
   readonly port: number;
   readonly httpPort: number;
@@ -103,7 +103,7 @@ export abstract class ServerCommand extends ServiceCommand {
   }
 
   /** @throws QdfsError BAD_USAGE */
-  protected listening(): Listening {
+  protected listening(): ListenAddresses {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const above = port + HTTP_PORT_OFFSET;
     const httpPortDefault = port === 0 || above > PORT_MAX ? 0 : above;
@@ -129,7 +129,7 @@ export abstract class ServerCommand extends ServiceCommand {
    * makes the keys of a secure cluster, and a DataNode gets an account there. A port in use must not leave these behind.
    * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE
    */
-  protected async requirePorts({ host, port, httpPort }: Listening, dataDir: string): Promise<void> {
+  protected async requirePorts({ host, port, httpPort }: ListenAddresses, dataDir: string): Promise<void> {
     if (existsSync(join(dataDir, "identity.json"))) return;
     const { requireFree } = await import("../../adapters/transport/listen-failure.ts");
     await requireFree(host, port);
@@ -143,7 +143,7 @@ export abstract class ServerCommand extends ServiceCommand {
   }
 
   /** Creates the handler that serves the web console on this server's HTTP port. */
-  protected async pageFor({ host, advertise, advertiseHttp }: Listening, runtime: Runtime): Promise<ServedPage["answer"]> {
+  protected async pageFor({ host, advertise, advertiseHttp }: ListenAddresses, runtime: Runtime): Promise<ServedPage["answer"]> {
     const names = [advertise, advertiseHttp].flatMap((address) => (address === undefined ? [] : [parseAddress(address).host]));
     this.#page = new ServedPage(runtime, [host, ...names], await openedAccessLog(this));
     return this.#page.answer;
@@ -152,15 +152,15 @@ export abstract class ServerCommand extends ServiceCommand {
   /** Reports that the server is ready, and runs it until it is stopped. The output for people also has the line `next`. */
   protected async serve(
     output: Output,
-    role: Ready["role"],
+    role: ReadyLine["role"],
     server: Server,
     dataDir: string,
     next: string,
-    founded?: Founded,
+    founded?: FoundingSecrets,
   ): Promise<Exit> {
     const { id, grpc, http, clusterId, isNew } = server;
     const { admin, join, recoveryKey } = founded ?? {};
-    const ready: Ready = {
+    const ready: ReadyLine = {
       event: "ready",
       role,
       id,
@@ -199,13 +199,13 @@ export function parseDataDir(text: string): string {
   return resolve(text);
 }
 
-type Advertised = Pick<Listening, "advertise" | "advertiseHttp">;
+type Advertised = Pick<ListenAddresses, "advertise" | "advertiseHttp">;
 
 /**
  * A host alone gets the port on which the server listens. In --advertise, it stands for both ports.
  * @throws QdfsError BAD_USAGE
  */
-export function parseAdvertised(typed: Advertised, { port, httpPort }: Pick<Listening, "port" | "httpPort">): Advertised {
+export function parseAdvertised(typed: Advertised, { port, httpPort }: Pick<ListenAddresses, "port" | "httpPort">): Advertised {
   const { advertise, advertiseHttp = advertise !== undefined && isHostAlone(advertise) ? advertise : undefined } = typed;
   return {
     advertise: advertisedAddress(advertise, port, "--port"),
@@ -227,7 +227,7 @@ function advertisedAddress(text: string | undefined, ownPort: number, portFlag: 
 }
 
 /** The ready line as text, followed by the line `next`. */
-export function formatReady(ready: Ready, next: string): string {
+export function formatReady(ready: ReadyLine, next: string): string {
   return [
     `qdfs ${ready.role} ${ready.id} is running on ${ready.grpc} (HTTP ${ready.http}, data in ${ready.dataDir}, pid ${ready.pid})`,
     next,

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { missingMount } from "../../host/local/expected-mounts.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
-import { isMinioVolume } from "../../host/minio/move-record.ts";
+import { isMinioVolume } from "../../host/minio/migration-record.ts";
 import { clusterRootOf, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { hasRunIn } from "./late-boot.ts";
 import { isDirectoryList } from "./minio-settings.ts";

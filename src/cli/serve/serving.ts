@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { Exit, messageOf } from "../../core/base/errors.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
-import { PARENT_ENV, type Ready } from "../../host/supervisor/child-protocol.ts";
+import { PARENT_ENV, type ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 import type { Output } from "../output/output.ts";
 import { takeSignals } from "../process/signals.ts";
@@ -58,7 +58,7 @@ export function endWithParent(dataDir?: string): void {
  */
 export async function serveUntilStopped(
   output: Output,
-  ready: Ready | GatewayReady | ConsoleReady,
+  ready: ReadyLine | GatewayReady | ConsoleReady,
   words: string,
   drain: () => Promise<void>,
 ): Promise<Exit> {

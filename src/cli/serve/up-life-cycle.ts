@@ -14,8 +14,8 @@
 
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, formatMany } from "../../core/base/units.ts";
-import { refuseMinioVolume } from "../../host/minio/move-record.ts";
-import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import { refuseMinioVolume } from "../../host/minio/migration-record.ts";
+import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import {
   DATA_DEFAULT,
   makeDataDir,
@@ -40,7 +40,7 @@ import type { UpOptions } from "./up-options.ts";
 import { printFounded, printReady, printWaiting } from "./up-ready.ts";
 
 interface Servers {
-  readonly processes: readonly Ready[];
+  readonly processes: readonly ReadyLine[];
   readonly cluster: StartedCluster;
 }
 
@@ -81,7 +81,7 @@ class UpLifeCycle {
   /** It is set as soon as S3 listens, so that S3 is drained even if the rest of the start fails. */
   #front: Front | undefined;
   /** The report with the secrets of a new secure cluster, until they are printed. No later start can show them. */
-  #founded: Ready | undefined;
+  #founded: ReadyLine | undefined;
 
   constructor(options: UpOptions, output: Output, noteHealth: NoteHealth) {
     const { servers, storage, secretsFile } = options;

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { addressesIn, tokenIn } from "../../core/access/token.ts";
 import { formatMany } from "../../core/base/units.ts";
-import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import type { Output } from "../output/output.ts";
 import { exportLines } from "./export-line.ts";
 import { accessOf, formatAccess } from "./s3-access.ts";
@@ -10,7 +10,7 @@ import { localUrl } from "./service-command.ts";
 import type { Front } from "./up-front.ts";
 
 interface Running {
-  readonly processes: readonly Ready[];
+  readonly processes: readonly ReadyLine[];
   /** The cluster's address, including the administrator's token if the cluster is secure. */
   readonly address: string;
   readonly dataDir: string;
@@ -28,7 +28,7 @@ export function printWaiting(output: Output, address: string, secretsFile: strin
 }
 
 /** Prints the secrets of a new secure cluster whose start ends before the ready line. */
-export function printFounded(output: Output, { clusterId, admin, join, recoveryKey }: Ready): void {
+export function printFounded(output: Output, { clusterId, admin, join, recoveryKey }: ReadyLine): void {
   const words = `The cluster ${clusterId} was created. Keep its recovery key, which is shown only once:\n  ${recoveryKey}`;
   output.row({ event: "founded", role: "cluster", clusterId, admin, join, recoveryKey }, words);
 }

@@ -7,7 +7,7 @@ import type { Backup } from "../../host/backup/format/backup.ts";
 import { type InexactDirectory, notesOf } from "../../host/backup/format/notes.ts";
 import { type Generation, numberOf } from "../../host/backup/format/records.ts";
 import { type Retention, readRetention } from "../../host/backup/format/retention.ts";
-import { type Expired, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
+import { type ExpiryResult, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
 import { formatInexact } from "../../host/backup/save/inexact.ts";
 import { BackupLock } from "../../host/backup/save/lock.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
@@ -108,7 +108,7 @@ export async function expireGenerations(output: Output, backup: Backup, keepMs: 
   return Exit.DONE;
 }
 
-export function formatExpired({ expiredGenerations, freedBytes, retainedBytes = 0 }: Expired): string {
+export function formatExpired({ expiredGenerations, freedBytes, retainedBytes = 0 }: ExpiryResult): string {
   const space =
     retainedBytes > 0
       ? `but the bucket keeps ${formatSize(retainedBytes)} as old versions until a lifecycle rule deletes them`

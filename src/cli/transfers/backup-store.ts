@@ -13,7 +13,7 @@ import { LOCKS, numberOf, type Pin, type Problem } from "../../host/backup/forma
 import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
 import { type RetentionRequest, UNCONFIRMED_RESTORE } from "../../host/backup/save/retention-policy.ts";
-import { type Saved, saveStore } from "../../host/backup/save/save.ts";
+import { type SavedBackup, saveStore } from "../../host/backup/save/save.ts";
 import type { Target } from "../../host/backup/target/target.ts";
 import { reportingProgress, STALL_MS, STALLED } from "../../host/backup-schedule/stall.ts";
 import { concernsAllFiles } from "../../host/local/local-failure.ts";
@@ -103,7 +103,13 @@ async function create(client: Client, runtime: Runtime, output: Output, { locate
   return backup;
 }
 
-async function save(client: Client, runtime: Runtime, output: Output, request: BackupRequest, created?: Backup): Promise<Saved> {
+async function save(
+  client: Client,
+  runtime: Runtime,
+  output: Output,
+  request: BackupRequest,
+  created?: Backup,
+): Promise<SavedBackup> {
   const backup = created ?? (await Backup.open(await request.locate(), request.keyFile));
   const lock = new BackupLock(backup.target, runtime.timers);
   adviseIfInterrupted("run the same command again to continue");
@@ -134,7 +140,7 @@ function describePin({ generation, why }: Pin): string {
   return oneLine(`generation ${numberOf(generation)} is pinned, because ${why}`);
 }
 
-function printResult(output: Output, { generation, ...counts }: Saved): void {
+function printResult(output: Output, { generation, ...counts }: SavedBackup): void {
   const { name, files, sizeBytes, startedAtMs, finishedAtMs } = generation;
   for (const pin of generation.pins) {
     const release =

@@ -12,7 +12,7 @@ import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { isJoining } from "../../core/cluster/map/moves.ts";
+import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
 import { upIn } from "../../core/cluster/map/up-nodes.ts";
 import type { FileObservations, ThinFile } from "../../core/doctor/observations.ts";
 import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";

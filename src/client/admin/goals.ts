@@ -22,7 +22,7 @@ export interface Goal {
   readonly usesReports: boolean;
 }
 
-export interface Waiting {
+export interface WaitPorts {
   readonly status: () => Promise<StatusReply>;
   readonly runtime: Pick<Runtime, "clock" | "timers">;
   /** Called with each status in which the goal is not reached. */
@@ -37,7 +37,7 @@ export interface Waiting {
  * because one of them may have been given work just after its last report.
  * @throws QdfsError as `isReached`; errors of `status` that waiting does not fix
  */
-export async function untilReached(goal: Goal, waiting: Waiting): Promise<StatusReply> {
+export async function untilReached(goal: Goal, waiting: WaitPorts): Promise<StatusReply> {
   const { clock, timers } = waiting.runtime;
   let reachedMs: number | undefined;
   for (; ; await sleep(timers, POLL_MS)) {
@@ -53,7 +53,7 @@ export async function untilReached(goal: Goal, waiting: Waiting): Promise<Status
   }
 }
 
-async function leaderStatus({ status, onTrouble }: Waiting): Promise<StatusReply | undefined> {
+async function leaderStatus({ status, onTrouble }: WaitPorts): Promise<StatusReply | undefined> {
   try {
     const reply = await status();
     if (!isLeaderless(reply)) return reply;

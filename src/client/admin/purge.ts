@@ -32,7 +32,7 @@ export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "befor
   readonly onProgress?: (counts: PurgeCounts) => void;
 }
 
-export interface Purged extends PurgeCounts {
+export interface PurgeOutcome extends PurgeCounts {
   /** Directories of buckets that were left alone, because they have versioning or --keep. */
   readonly skipped: readonly Path[];
   /** DataNodes that did not take part to the end. */
@@ -43,10 +43,10 @@ export interface Purged extends PurgeCounts {
   readonly movingPartitions: number;
 }
 
-type Pass = Omit<Purged, "movingPartitions">;
+type Pass = Omit<PurgeOutcome, "movingPartitions">;
 
 /** Permanently deletes the selected data below `prefix`. Only ACCESS_DENIED and WRONG_STATE are thrown. */
-export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<Purged> {
+export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<PurgeOutcome> {
   const { holder } = ports;
   const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
   await holder.refresh();

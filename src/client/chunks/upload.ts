@@ -67,7 +67,7 @@ export interface StoredBefore {
   readonly unfinished?: { readonly register: Path; readonly upload: string; readonly isOld: boolean } | undefined;
 }
 
-export interface Uploaded {
+export interface UploadedContent {
   readonly sizeBytes: number;
   readonly checksum: string;
   /** Empty if the content is in chunks. */
@@ -76,7 +76,7 @@ export interface Uploaded {
 }
 
 /** @throws QdfsError QUORUM_UNAVAILABLE, STORAGE_FULL, INTERRUPTED, BAD_USAGE (too large), and whatever the content throws */
-export async function upload(ports: UploadPorts, request: UploadRequest): Promise<Uploaded> {
+export async function upload(ports: UploadPorts, request: UploadRequest): Promise<UploadedContent> {
   const { content, isPart = false } = request;
   const { inlineLimitBytes, chunkSizeBytes } = ports.holder.map.policy;
   if (!isPart && content instanceof Uint8Array && content.length <= inlineLimitBytes) return inlined(content);
@@ -105,7 +105,7 @@ async function beginningOf(reader: ContentReader, inlineLimitBytes: number, size
   return { beginning, filled: await reader.fill(beginning, filled) };
 }
 
-function inlined(inline: Uint8Array): Uploaded {
+function inlined(inline: Uint8Array): UploadedContent {
   return { sizeBytes: inline.length, checksum: checksumOf(inline), inline, extents: [] };
 }
 
@@ -196,7 +196,7 @@ class Uploading {
     this.#failed.catch(() => {});
   }
 
-  async run(reader: ContentReader, sizeHintBytes: number): Promise<Uploaded> {
+  async run(reader: ContentReader, sizeHintBytes: number): Promise<UploadedContent> {
     const { limits, runtime } = this.#ports;
     const sizes = { chunkSizeBytes: this.#chunkSizeBytes, sizeHintBytes };
     const filler = new ChunkFiller({ ...sizes, reader, memory: limits.memory, timers: runtime.timers, failed: this.#failed });

@@ -10,7 +10,7 @@ import { detailsOf, isUntrustedServer } from "../../core/base/error-details.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
-import { type Answered, HedgedRequest, SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
+import { type HedgedAnswer, HedgedRequest, SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
 import type { ControlServers } from "./control-servers.ts";
 import type { MapHolder } from "./map-holder.ts";
 
@@ -148,7 +148,7 @@ export class SuperNodes {
     asked: string,
     isIncomplete: (answer: Answer) => boolean,
     untilMs: number,
-  ): Promise<Answered<Answer> | undefined> {
+  ): Promise<HedgedAnswer<Answer> | undefined> {
     const left = new Set(this.#holder.map.supernodes.filter((address) => address !== asked && !hedged.open.has(address)));
     for (;;) {
       const answered = (await hedged.round([...left], 0, untilMs)) ?? (await hedged.wait(untilMs));

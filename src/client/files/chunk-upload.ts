@@ -21,7 +21,7 @@ import { sendChunk } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { ChangeOptions } from "../types.ts";
 import { requireFeature } from "./format.ts";
-import { checkPut, type Proposed, type PutPorts, propose } from "./put.ts";
+import { checkPut, type ProposedVersion, type PutPorts, propose } from "./put.ts";
 import { beginUpload, closeUpload } from "./unfinished-upload.ts";
 
 /** How often an active upload rewrites its register, so that the upload does not expire. */
@@ -102,7 +102,7 @@ export class ChunkUpload {
 
   /**
    * Makes these chunks the file's new version: those of this upload, and those of the version in `ifVersion`. It
-   * returns the version without what the coordinator adds (see Proposed).
+   * returns the version without what the coordinator adds (see ProposedVersion).
    * @throws QdfsError as a put. After ALREADY_EXISTS or VERSION_DIFFERS it may be called again. BAD_USAGE with `details.extents`
    * or `details.chunks`: a version cannot have so many. CHUNKS_MISSING: a chunk was collected, or too few of its stores answer.
    */
@@ -111,7 +111,11 @@ export class ChunkUpload {
   }
 
   /** Like `commit`, with all that a put returns. `checksum`: of the whole content, if the caller knows it. */
-  async propose(chunks: readonly NamedChunk[], given: ObjectPutOptions, checksum = this.#whole.of(chunks)): Promise<Proposed> {
+  async propose(
+    chunks: readonly NamedChunk[],
+    given: ObjectPutOptions,
+    checksum = this.#whole.of(chunks),
+  ): Promise<ProposedVersion> {
     const [ports, path] = [this.#ports, this.#path];
     const startedMs = ports.runtime.clock.monotonicMs();
     this.checkOpen();

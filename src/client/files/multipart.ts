@@ -28,7 +28,7 @@ import {
 } from "../../core/limits.ts";
 import { headAlone, isLive } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { chunkCountOf, type Extended, sizedExtents, sliceOf } from "../../core/wire/extents.ts";
+import { chunkCountOf, sizedExtents, sliceOf, type VersionExtents } from "../../core/wire/extents.ts";
 import type { NamePage, Version } from "../../core/wire/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectAttributes } from "../objects.ts";
@@ -146,7 +146,10 @@ export class MultipartUploads {
   }
 
   /** Makes the upload an owner of the range's chunks (P21). Returns undefined if they are not suitable for a part. */
-  async #share({ path, id }: MultipartUpload, { source, startByte, sizeBytes }: CopiedRange): Promise<Extended | undefined> {
+  async #share(
+    { path, id }: MultipartUpload,
+    { source, startByte, sizeBytes }: CopiedRange,
+  ): Promise<VersionExtents | undefined> {
     const { holder, peers, router } = this.#ports;
     const slice = sliceOf(source.version, startByte, sizeBytes);
     const chunksMax = Math.max(PART_CHUNKS_MAX, Math.ceil(sizeBytes / CHUNK_BYTES_MAX));
@@ -163,7 +166,7 @@ export class MultipartUploads {
   async #storePart(
     { path, id }: MultipartUpload,
     number: number,
-    content: Extended & Pick<Version, "checksum">,
+    content: VersionExtents & Pick<Version, "checksum">,
     headers: Version["headers"],
   ): Promise<Part> {
     const version = newVersion(content, { headers }, this.#ports.runtime.clock.wallMs());

@@ -13,7 +13,7 @@ import { isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/re
 import type { Runtime } from "../../core/ports.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import type { VersionId } from "../objects.ts";
-import { unlessRaceLost } from "./move-steps.ts";
+import { unlessRaceLost } from "./rename-steps.ts";
 
 /** The random backoff before a retry, after both racing creators have withdrawn their versions. */
 const PAUSE_BASE_MS = 20;

@@ -6,7 +6,7 @@ import { type Feature, hasFeature } from "../../core/cluster/levels/features.ts"
 import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../core/limits.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
-import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
+import { type UploadedContent, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { featureOfName, type LevelPorts, requireFeature } from "./format.ts";
@@ -77,7 +77,7 @@ interface Proposing {
   readonly onDone?: () => Promise<void>;
 }
 
-export interface Proposed {
+export interface ProposedVersion {
   /**
    * The version as stored, except for what the coordinator adds: the write time, a bucket's lock, and the token's name in `by`.
    */
@@ -89,10 +89,10 @@ export interface Proposed {
 export async function propose(
   ports: PutPorts,
   path: Path,
-  uploaded: Uploaded,
+  uploaded: UploadedContent,
   options: ObjectPutOptions,
   { startedMs, register, onDone }: Proposing,
-): Promise<Proposed> {
+): Promise<ProposedVersion> {
   const { clock } = ports.runtime;
   const attributes = { ...options, headers: checkedHeaders(options.headers?.()) };
   const version = newVersion(uploaded, canShareChunks(ports) ? attributes : { ...attributes, modifiedNs: 0 }, clock.wallMs());

@@ -77,7 +77,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
     let staleAt: NodeNumber | undefined;
     router.began();
     const order = router.readOrder(replicasOf(configuration));
-    measureBeside(ports, request, configuration, order);
+    probeUnusedReplica(ports, request, configuration, order);
     try {
       const read = await readRegister({
         path: request.path,
@@ -186,7 +186,7 @@ export async function inlineContent(
 /**
  * Also asks a replica that reads have not used for a while, without waiting for the answer. It may have become the better choice.
  */
-function measureBeside(
+function probeUnusedReplica(
   ports: ReadPorts,
   { path }: ReadRequest,
   configuration: Configuration,
@@ -288,10 +288,10 @@ function observed(
   const cacheGroup = ports.cacheGroup?.id;
   const body = cacheGroup && asked.read && isCachedAsSettings(path) ? { read: { ...asked.read, cacheGroup } } : asked;
   if (onAnswer === undefined) return ports.peers.call(node, configuration, body, timeoutMs);
-  return told(ports, onAnswer, node, configuration, body, timeoutMs);
+  return callAndReportAnswer(ports, onAnswer, node, configuration, body, timeoutMs);
 }
 
-async function told(
+async function callAndReportAnswer(
   { peers, runtime }: ReadPorts,
   onAnswer: NonNullable<ReadRequest["onAnswer"]>,
   node: NodeNumber,

@@ -11,7 +11,7 @@ import { superNodeName } from "../cluster/map/supernodes.ts";
 import { formatQuorum } from "../cluster/quorum/quorum-spec.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
-import { type Paging, taggedPages } from "../wire/known-pages.ts";
+import { type PagedCall, taggedPages } from "../wire/known-pages.ts";
 import type { AddAccountRequest, ClusterMap } from "../wire/messages.ts";
 import { withAuditEvent } from "./audit-events.ts";
 import { ADMINS, DATANODES, EDITORS, READERS, roleRefusalOf, SUPERNODES, WRITERS } from "./table.ts";
@@ -26,7 +26,7 @@ interface ControlCall<Request, Answer> {
   /** The map in the answer. The caller checks it before anybody sees it. */
   readonly mapIn?: (answer: Answer) => ClusterMap | null;
   /** The entries of an answer are only sent if the caller does not have them. */
-  readonly paging?: Paging<Request, Answer>;
+  readonly paging?: PagedCall<Request, Answer>;
   /** Only the leader can answer, so the other SuperNodes pass the call on to it. */
   readonly forLeader?: true | ((request: Request) => boolean);
   /** The request may be large, because it can contain a cluster map. */

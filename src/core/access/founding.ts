@@ -54,7 +54,7 @@ export async function certificateFor(
 }
 
 /** What an operator must keep of a new cluster. It is shown once. */
-export interface Founded {
+export interface FoundingSecrets {
   readonly security: Security;
   readonly accounts: readonly Account[];
   /** The token of the first administrator. */
@@ -71,7 +71,7 @@ export function found(
   address: string,
   { random, clock }: Pick<Runtime, "random" | "clock">,
   before: Pick<ClusterMap, "security" | "accounts"> = {},
-): Founded {
+): FoundingSecrets {
   const wallMs = clock.wallMs();
   const draw = (bytes: number): Buffer => Buffer.from(random.hex(2 * bytes), "hex");
   const recoveryKey = formatRecoveryKey(draw(RECOVERY_BYTES));
@@ -103,7 +103,7 @@ export function foundWithSecret(
   secret: string,
   { mode, address, before }: { mode: SecurityMode; address: string; before: Pick<ClusterMap, "security" | "accounts"> },
   { random, clock }: Pick<Runtime, "random" | "clock">,
-): Founded {
+): FoundingSecrets {
   const seed = adminSeedOf(secret);
   const rights = { role: "admin", prefixes: ["/"], untilMs: 0 } as const;
   const account = { name: SECRET_ACCOUNT, key: publicPartOf(keyFromSeed(seed)), ...rights, madeAtMs: clock.wallMs() };

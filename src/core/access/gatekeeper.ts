@@ -10,7 +10,7 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, parseNodeName } from "../base/ids.ts";
 import { BoundedCache } from "../base/memory/bounded-cache.ts";
 import { validUntilMs } from "../cluster/time/expired-accounts.ts";
-import type { Caller, Clock, Gate, Grant, Proved } from "../ports.ts";
+import type { Caller, Clock, Gate, Grant, ProvedKey } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
@@ -49,7 +49,7 @@ export class Gatekeeper implements Gate {
   /** The owners of S3 keys, by name. They cannot call a server directly, only through a gateway. */
   #owners: ReadonlyMap<string, Known> = new Map();
   /** The delegations to this server, by credential. */
-  readonly #delegations = new BoundedCache<string, Proved>(VERIFIED_MAX);
+  readonly #delegations = new BoundedCache<string, ProvedKey>(VERIFIED_MAX);
   /** When the verified delegations expire, by server and delegation. */
   readonly #expiries = new BoundedCache<string, number>(VERIFIED_MAX);
   readonly #anonymous = new AnonymousCallers();
@@ -125,7 +125,7 @@ export class Gatekeeper implements Gate {
     return this.#catchUpFor({ keyId, owner });
   }
 
-  #catchUpFor({ keyId, owner }: Proved): Promise<void> | undefined {
+  #catchUpFor({ keyId, owner }: ProvedKey): Promise<void> | undefined {
     const isOwnerKnown = owner === "" || this.#owners.has(owner) || this.#known.has(tokenKeyIdIn(owner) ?? "");
     const isKnown = this.#known.has(keyId) && isOwnerKnown;
     return isKnown || keyId === "" ? undefined : this.#catchUp?.();
@@ -135,7 +135,7 @@ export class Gatekeeper implements Gate {
    * Identifies the caller of a forwarded call. The forwarding SuperNode verified the proof, but its accounts may be outdated.
    * @throws QdfsError ACCESS_DENIED, SUPERSEDED
    */
-  async authenticateCaller(proved: Proved, address: string): Promise<Caller> {
+  async authenticateCaller(proved: ProvedKey, address: string): Promise<Caller> {
     // A cluster in transition has one SuperNode and admits unauthenticated callers, who must not be able to pose as a key holder.
     if (this.isMixed) throw new QdfsError("ACCESS_DENIED", "no calls are passed on while a cluster becomes secure or open");
     await this.#catchUpFor(proved);
@@ -184,7 +184,7 @@ export class Gatekeeper implements Gate {
   }
 
   /** @throws QdfsError ACCESS_DENIED */
-  #callerWith(proved: Proved, address: string): Caller {
+  #callerWith(proved: ProvedKey, address: string): Caller {
     const { keyId, owner } = proved;
     const known = this.#known.get(keyId);
     if (known === undefined) throw keyRefusalOf(keyId);

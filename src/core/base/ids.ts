@@ -1,4 +1,7 @@
-/** Branded types, so that different kinds of ids cannot be mixed up. */
+/**
+ * The types of ids. They tell the reader what a value is, but the compiler does not keep them apart: the brands are optional, so
+ * any number passes as a `NodeNumber`, and any string, such as a `ChunkId`, as a `Path`.
+ */
 import { QdfsError } from "./errors.ts";
 
 declare const brand: unique symbol;

@@ -2,8 +2,15 @@
 import { CHECKSUM_BYTES } from "../base/checksum.ts";
 import type { ChunkId, NodeNumber, Path } from "../base/ids.ts";
 import { isUpload } from "../base/register-name.ts";
-import { chunkPartitionOf, configurationOf, isReplica, type Partitioned, partitionOf, replicasOf } from "../cluster/map/map.ts";
-import { isJoining } from "../cluster/map/moves.ts";
+import {
+  chunkPartitionOf,
+  configurationOf,
+  isReplica,
+  type PartitionedMap,
+  partitionOf,
+  replicasOf,
+} from "../cluster/map/map.ts";
+import { isJoining } from "../cluster/map/rebalance-plan.ts";
 import { chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
 import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/messages.ts";
 import { isInline, isLive } from "./head.ts";
@@ -28,7 +35,7 @@ export interface Holdings {
   readonly chunks: Iterable<ChunkHolding>;
 }
 
-export function holdingsOf(map: Partitioned, node: NodeNumber, path: Path, head: Head): Holdings {
+export function holdingsOf(map: PartitionedMap, node: NodeNumber, path: Path, head: Head): Holdings {
   const register = roleForRegister(map, node, path);
   const versions = versionsOf(head);
   return {
@@ -38,7 +45,7 @@ export function holdingsOf(map: Partitioned, node: NodeNumber, path: Path, head:
   };
 }
 
-function* chunksFor(map: Partitioned, node: NodeNumber, versions: readonly Version[]): Generator<ChunkHolding> {
+function* chunksFor(map: PartitionedMap, node: NodeNumber, versions: readonly Version[]): Generator<ChunkHolding> {
   for (const version of versions) {
     for (const named of chunksOf(version)) yield { ...named, role: roleForChunk(map, node, named.chunk) };
   }
@@ -51,11 +58,11 @@ export function holdersOf(map: ClusterMap, path: Path, head: Head): ReadonlySet<
   return new Set([...partitions].flatMap((partition) => replicasOf(configurationOf(map, partition))));
 }
 
-export function roleForRegister(map: Partitioned, node: NodeNumber, path: Path): ReplicaRole {
+export function roleForRegister(map: PartitionedMap, node: NodeNumber, path: Path): ReplicaRole {
   return roleIn(map.partitions[partitionOf(map, path)], node);
 }
 
-export function roleForChunk(map: Partitioned, node: NodeNumber, chunk: ChunkId): ReplicaRole {
+export function roleForChunk(map: PartitionedMap, node: NodeNumber, chunk: ChunkId): ReplicaRole {
   return roleIn(map.partitions[chunkPartitionOf(map, chunk)], node);
 }
 

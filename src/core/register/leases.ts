@@ -17,7 +17,7 @@ export interface LockRange {
 }
 
 /** The part of a lease that decides whom it blocks. */
-export type Holding = Pick<Lease, "sole" | "mapped" | "locks">;
+export type LeaseHold = Pick<Lease, "sole" | "mapped" | "locks">;
 
 /** As in Linux, `flock` locks and `fcntl` locks do not affect each other. */
 export function overlap(a: Omit<LockRange, "exclusive">, b: Omit<LockRange, "exclusive">): boolean {
@@ -28,11 +28,11 @@ export function locksConflict(a: LockRange, b: LockRange): boolean {
   return (a.exclusive || b.exclusive) && overlap(a, b);
 }
 
-export function holdsAnything({ sole, locks }: Holding): boolean {
+export function holdsAnything({ sole, locks }: LeaseHold): boolean {
   return sole || locks.length > 0;
 }
 
-export function holdingsConflict(a: Holding, b: Holding): boolean {
+export function holdingsConflict(a: LeaseHold, b: LeaseHold): boolean {
   if (a.sole || b.sole) return holdsAnything(a) && holdsAnything(b);
   return a.locks.some((lock) => b.locks.some((other) => locksConflict(lock, other)));
 }

@@ -24,7 +24,7 @@ import type {
   SetLease,
   Version,
 } from "../wire/messages.ts";
-import { moveHeaders } from "../wire/move-record.ts";
+import { moveHeaders } from "../wire/rename-record.ts";
 import { archivedUpTo, isArchived, lastNumber, olderWith, withoutArchived } from "./archived.ts";
 import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, MOVED_TYPE } from "./file-id.ts";

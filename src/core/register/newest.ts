@@ -12,7 +12,7 @@ interface Shown {
 }
 
 /** What the answers of several replicas show together. */
-export interface Newest {
+export interface NewestBallot {
   /** The highest ballot among them. */
   readonly ballot: Ballot;
   /** The replicas that hold exactly this ballot. */
@@ -23,7 +23,7 @@ export interface Newest {
   readonly forgottenByAbsent: number;
 }
 
-export function newestIn<Answer>(answers: ReadonlyMap<NodeNumber, Answer>, shownIn: (answer: Answer) => Shown): Newest {
+export function newestIn<Answer>(answers: ReadonlyMap<NodeNumber, Answer>, shownIn: (answer: Answer) => Shown): NewestBallot {
   let ballot: Ballot = ABSENT;
   let forgottenByAbsent = 0;
   for (const answer of answers.values()) {

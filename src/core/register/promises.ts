@@ -11,12 +11,11 @@
 
 import { assert } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
-import { KIB } from "../limits.ts";
 import type { Ballot } from "../wire/messages.ts";
 import { ABSENT, compareBallots, highestBallot, isAbsent } from "./ballot.ts";
 
 /** Promises that are kept one by one (P2) until an accept follows. An evicted promise raises the floor of its bucket. */
-const PROMISES_MAX = 64 * KIB;
+const PROMISES_MAX = 65_536;
 const PROMISE_BUCKETS = 4096;
 
 export class PromiseTable {

@@ -22,17 +22,17 @@ export interface Replicas {
   /** Sorts the nodes best first, beginning with the proposer's own replica. */
   inOrder(nodes: readonly NodeNumber[]): NodeNumber[];
   /** Returns the hedging policy. Called once for each prepare. */
-  hedging(): Hedging;
+  hedging(): HedgingPolicy;
 }
 
-export interface Hedging {
+export interface HedgingPolicy {
   /** The hedging delay: after this long without a promise from a replica, one more replica may be asked. */
   readonly afterMs: number;
   /** Whether another replica may be asked in place of the `late` ones, which have not answered for `waitedMs`. */
   mayReplace(late: readonly NodeNumber[], waitedMs: number): boolean;
 }
 
-export type Prepared =
+export type PrepareOutcome =
   | {
       readonly kind: "promised";
       /** The highest accepted ballot that the R promises showed, and the value accepted at it. */
@@ -47,7 +47,7 @@ export type Prepared =
     }
   | { readonly kind: "refused"; readonly floor: Ballot };
 
-export type Proposed =
+export type ProposalOutcome =
   /** W replicas of each set hold the value on disk, so it is chosen. */
   | { readonly kind: "chosen"; readonly acks: number }
   /**
@@ -74,7 +74,7 @@ export interface Round {
  * be replaced.
  * @throws QdfsError QUORUM_UNAVAILABLE with the counts; nothing was proposed
  */
-export function prepare(round: Round, replicas: Replicas, timers: Timers): Promise<Prepared> {
+export function prepare(round: Round, replicas: Replicas, timers: Timers): Promise<PrepareOutcome> {
   assert(round.ballot.configuration === round.configuration.number, "a ballot is prepared in its own configuration (P5)");
   return new Preparing(round, replicas, timers).run();
 }
@@ -83,11 +83,11 @@ class Preparing {
   readonly #round: Round;
   readonly #replicas: Replicas;
   readonly #timers: Timers;
-  readonly #hedging: Hedging;
+  readonly #hedging: HedgingPolicy;
   readonly #tally: Tally;
   readonly #asking: QuorumSelector;
   readonly #promises = new Map<NodeNumber, Promised>();
-  readonly #result = Promise.withResolvers<Prepared>();
+  readonly #result = Promise.withResolvers<PrepareOutcome>();
   #isDone = false;
   #waitedMs = 0;
   #cancelTimer: Cancel | undefined;
@@ -102,7 +102,7 @@ class Preparing {
     this.#asking = new QuorumSelector(round.configuration, order, this.#tally, (node) => this.#ask(node));
   }
 
-  run(): Promise<Prepared> {
+  run(): Promise<PrepareOutcome> {
     this.#asking.askEnough();
     this.#hedge(this.#hedging.afterMs);
     return this.#result.promise;
@@ -175,7 +175,7 @@ function mustSurface(error: unknown): boolean {
   return !(error instanceof QdfsError) || isStaleMapError(error) || error.code === "WRONG_CLUSTER";
 }
 
-function evaluate(configuration: Configuration, promises: ReadonlyMap<NodeNumber, Promised>): Prepared {
+function evaluate(configuration: Configuration, promises: ReadonlyMap<NodeNumber, Promised>): PrepareOutcome {
   const { ballot: accepted, holders, isMarked, forgottenByAbsent } = newestIn(promises, (promised) => promised);
   const forgotten = Math.max(0, ...[...promises.values()].map((promised) => promised.forgotten));
   const heads = [...holders].flatMap((node) => promises.get(node)?.head ?? []);
@@ -205,7 +205,7 @@ export type OnAccept = (acks: number, chosen: boolean, open: number, holders: Re
  * Phase 1 folded into the accept (P24, folded.ts). `self` has promised the ballot, and knows that the value it accepted at `base`
  * is chosen.
  */
-export interface Folding {
+export interface FoldedPrepare {
   readonly self: NodeNumber;
   readonly base: Ballot;
   /** The base's `forgotten`. */
@@ -228,9 +228,9 @@ export function propose(
   value: Pick<Accept, "head" | "content" | "random" | "inline" | "combined">,
   replicas: Replicas,
   onAccept: OnAccept,
-  folding?: Folding,
+  folding?: FoldedPrepare,
   timers?: Timers,
-): Promise<Proposed> {
+): Promise<ProposalOutcome> {
   const { path, ballot, next } = round;
   assert(!next || next > ballot.counter, "the next ballot is above the proposed one (P7)");
   assert(folding === undefined || round.replicas.includes(folding.self), "only a replica skips phase 1 (P24)");
@@ -242,9 +242,9 @@ class Proposing {
   readonly #accept: Accept;
   readonly #replicas: Replicas;
   readonly #onAccept: OnAccept;
-  readonly #folding: Folding | undefined;
+  readonly #folding: FoldedPrepare | undefined;
   readonly #tally: Tally;
-  readonly #done = Promise.withResolvers<Proposed>();
+  readonly #done = Promise.withResolvers<ProposalOutcome>();
   /** The highest ballot that a replica has promised to others. */
   #floor: Ballot = ABSENT;
   /** True if a replica may have accepted the value without confirming it. */
@@ -262,7 +262,7 @@ class Proposing {
     accept: Accept,
     replicas: Replicas,
     onAccept: OnAccept,
-    folding: Folding | undefined,
+    folding: FoldedPrepare | undefined,
     timers?: Timers,
   ) {
     this.#timers = timers;
@@ -276,7 +276,7 @@ class Proposing {
     this.#own = folding?.self;
   }
 
-  run(): Promise<Proposed> {
+  run(): Promise<ProposalOutcome> {
     const { replicas, ballot } = this.#round;
     const accept = this.#accept;
     const folding = this.#folding;
@@ -346,7 +346,7 @@ class Proposing {
   }
 
   /** The result of phase 2, or undefined while it is still open. */
-  #outcome(vote: Vote): Proposed | undefined {
+  #outcome(vote: Vote): ProposalOutcome | undefined {
     if (vote === "won") return { kind: "chosen", acks: this.#tally.count };
     if (vote === "pending") return undefined;
     const mayHaveTaken = this.#isUnclear || this.#tally.count > 0;

@@ -22,7 +22,7 @@ import { Want } from "../wire/messages.ts";
 import { QuorumSelector } from "./asking.ts";
 import { isAbsent } from "./ballot.ts";
 import { mayBeErased, stillHolds } from "./erased.ts";
-import { type Newest, newestIn } from "./newest.ts";
+import { type NewestBallot, newestIn } from "./newest.ts";
 import { decisiveNeed, reaches, readNeed, Tally } from "./quorum.ts";
 
 export interface RegisterRead {
@@ -227,7 +227,7 @@ class Reading {
     return this.#asking.asked.every((node) => this.#answers.has(node) || this.#tally.failed(node));
   }
 
-  #deliver({ ballot, holders, forgottenByAbsent }: Newest): void {
+  #deliver({ ballot, holders, forgottenByAbsent }: NewestBallot): void {
     if (isAbsent(ballot)) {
       const [node] = holders;
       assert(node !== undefined, "an absent file has a holder of the absent ballot");

@@ -28,7 +28,7 @@ export function partitionStates(map: ObservedMap): Readonly<Record<PartitionStat
   return counts;
 }
 
-export interface Spare {
+export interface SpareNodes {
   /** How many more DataNodes may fail, whichever they are, before some file cannot be read or written. */
   readonly nodes: number;
   /**
@@ -38,7 +38,7 @@ export interface Spare {
 }
 
 /** `up`: the DataNodes that answer. `storage`: what they report of shards, if that is known. */
-export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: StorageStatus | null): Spare {
+export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: StorageStatus | null): SpareNodes {
   const writable = new Set(map.nodes.flatMap(({ number, full }) => (full || !up.has(number) ? [] : [number])));
   let worst: ReplicaSet | undefined;
   let least = Number.POSITIVE_INFINITY;

@@ -8,7 +8,7 @@ import { EventQueue } from "./event-queue.ts";
 /** If a SuperNode is silent for this long, the next one is asked, too. */
 export const SUPERNODE_HEDGE_MS = 500;
 
-export interface Answered<Answer> {
+export interface HedgedAnswer<Answer> {
   readonly address: string;
   readonly answer: Answer;
 }
@@ -20,7 +20,7 @@ export interface HedgedRequestParts<Answer> {
   readonly onFailure: (error: unknown, address: string) => void;
 }
 
-type Outcome<Answer> = Answered<Answer> | { readonly address: string; readonly error: unknown };
+type Outcome<Answer> = HedgedAnswer<Answer> | { readonly address: string; readonly error: unknown };
 
 export class HedgedRequest<Answer> {
   /** The servers that were asked, and have not answered yet. */
@@ -34,7 +34,7 @@ export class HedgedRequest<Answer> {
   }
 
   /** Asks each address in turn. Returns undefined if all failed or exceeded `hedgeMs`, or at the monotonic deadline `untilMs`. */
-  async round(addresses: readonly string[], hedgeMs: number, untilMs: number): Promise<Answered<Answer> | undefined> {
+  async round(addresses: readonly string[], hedgeMs: number, untilMs: number): Promise<HedgedAnswer<Answer> | undefined> {
     const { runtime, ask } = this.#parts;
     for (const address of addresses) {
       if (this.open.has(address)) continue;
@@ -50,7 +50,7 @@ export class HedgedRequest<Answer> {
   }
 
   /** Waits for an answer until `untilMs`, and only while `goesOn`. By default, that is while any request is open. */
-  async wait(untilMs: number, goesOn = (): boolean => this.open.size > 0): Promise<Answered<Answer> | undefined> {
+  async wait(untilMs: number, goesOn = (): boolean => this.open.size > 0): Promise<HedgedAnswer<Answer> | undefined> {
     const { runtime, onFailure } = this.#parts;
     while (goesOn()) {
       const outcome = await this.#outcomes.next(Math.max(0, untilMs - runtime.clock.monotonicMs()));

@@ -6,7 +6,7 @@ const WEIGHT_MIN = 1 / 16;
 /** In this time, earlier observations lose two thirds of their weight, however few new ones arrive. */
 const FADING_MS = 10_000;
 
-export class Smoothed {
+export class SmoothedTime {
   #meanMs = 0;
   #deviationMs = 0;
   #observedAtMs: number | undefined;

@@ -10,7 +10,7 @@ export interface NamedChunk {
   readonly checksum: string;
 }
 
-export type Extended = Pick<Version, "extents" | "sizeBytes">;
+export type VersionExtents = Pick<Version, "extents" | "sizeBytes">;
 
 /** The name of a chunk: the upload that stored it, and its place there. */
 export function chunkId(upload: string, index: number): ChunkId {
@@ -32,7 +32,7 @@ export function partsOfId(chunk: ChunkId): { readonly upload: string; readonly i
 }
 
 /** The extents of a version, each with its own size. */
-export function sizedExtents({ extents, sizeBytes }: Extended): readonly Extent[] {
+export function sizedExtents({ extents, sizeBytes }: VersionExtents): readonly Extent[] {
   let left = sizeBytes;
   return extents.map((extent) => {
     const own = extent.sizeBytes || left;
@@ -54,7 +54,7 @@ export function chunkIn({ upload, chunkSizeBytes, checksums, first, sizeBytes }:
 }
 
 /** The chunks of a version, in order; none if its content is inline. They are worked out one by one: a file can have 32,768. */
-export function* chunksOf(version: Extended): Generator<NamedChunk, undefined> {
+export function* chunksOf(version: VersionExtents): Generator<NamedChunk, undefined> {
   for (const extent of sizedExtents(version)) {
     for (let index = extent.first; ; index += 1) {
       const chunk = chunkIn(extent, index);
@@ -66,7 +66,7 @@ export function* chunksOf(version: Extended): Generator<NamedChunk, undefined> {
 
 /** The chunk that holds the byte at `offset`, and where it begins. Undefined beyond the end, and if the content is inline. */
 export function chunkAt(
-  version: Extended,
+  version: VersionExtents,
   offset: number,
 ): { readonly chunk: NamedChunk; readonly startByte: number } | undefined {
   let startByte = 0;
@@ -82,7 +82,7 @@ export function chunkAt(
 }
 
 /** A range of a version as content of its own. Undefined unless the range consists of whole chunks of one extent. */
-export function sliceOf(version: Extended, startByte: number, sizeBytes: number): Extended | undefined {
+export function sliceOf(version: VersionExtents, startByte: number, sizeBytes: number): VersionExtents | undefined {
   let start = startByte;
   for (const extent of sizedExtents(version)) {
     if (start >= extent.sizeBytes) {
@@ -153,7 +153,7 @@ export function plainExtents(extents: readonly Extent[]): readonly Extent[] {
 }
 
 /** Why these cannot be the extents of a version of this size; undefined: they can. */
-export function validateExtents({ extents, sizeBytes }: Extended): string | undefined {
+export function validateExtents({ extents, sizeBytes }: VersionExtents): string | undefined {
   if (extents.length === 0) return undefined;
   if (extents.length > EXTENTS_MAX) return "too many extents";
   if (chunkCountOf({ extents }) > CHUNKS_MAX) return "a bad number of chunks";

@@ -5,8 +5,8 @@
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { Kind } from "./messages.ts";
-import { isOldName, MOVED_TO } from "./move-record.ts";
 import { withHeader } from "./object-labels.ts";
+import { isOldName, MOVED_TO } from "./rename-record.ts";
 import { StrictReader } from "./strict-reader.ts";
 
 export interface VersionSummary {

@@ -8,12 +8,11 @@
  */
 
 import { BoundedCache } from "../base/memory/bounded-cache.ts";
-import { KIB } from "../limits.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import type { StrictReader } from "./strict-reader.ts";
 
 /** Distinct configurations that are cached in decoded form, about 400 bytes each: those of one map, and of some before it. */
-export const INTERNED_MAX = 4 * KIB;
+export const INTERNED_MAX = 4_096;
 /** Largest encoded configuration that is cached, bytes. One with two sets of REPLICAS_MAX replicas is smaller. */
 const INTERNED_BYTES_MAX = 128;
 

@@ -27,13 +27,13 @@ interface PageRequest {
 }
 
 /** Both sides of a call whose answers are tagged pages. */
-export interface Paging<Request, Page> {
+export interface PagedCall<Request, Page> {
   readonly encoder: (codec: Codec<Page>) => (page: Page, request: Request) => Buffer;
   /** Creates the client's page cache. Each connection needs its own. */
   readonly cache: () => { readonly ask: (request: Request, call: (request: Request) => Promise<Page>) => Promise<Page> };
 }
 
-export function taggedPages<Request extends PageRequest, Page extends TaggedPage>(): Paging<Request, Page> {
+export function taggedPages<Request extends PageRequest, Page extends TaggedPage>(): PagedCall<Request, Page> {
   return { encoder: pageEncoder, cache: () => new KnownPages() };
 }
 

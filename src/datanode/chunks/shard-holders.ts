@@ -30,7 +30,7 @@ export interface HoldersParts {
 }
 
 /** A holder's answer to whether it has a shard. "silent" means that it did not answer. */
-export type Vouched = "held" | "missing" | "silent";
+export type HolderAnswer = "held" | "missing" | "silent";
 
 /** The disk space that a holder must have for a shard that will be sent to it. */
 export type ShardSpace = Pick<Vouch, "repairBytes" | "encoding">;
@@ -72,7 +72,12 @@ export class Holders {
    * Asks a holder whether it has each of these shards (P40). With `verify`, the holder reads and checks them first.
    * @throws QdfsError STORAGE_FULL if the holder cannot spare `space` for each shard that it lacks
    */
-  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false, space?: ShardSpace): Promise<readonly Vouched[]> {
+  async vouch(
+    node: NodeNumber,
+    shards: readonly ShardName[],
+    verify = false,
+    space?: ShardSpace,
+  ): Promise<readonly HolderAnswer[]> {
     if (!this.exists(node)) return shards.map(() => "missing");
     try {
       const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify, ...space } }, CONTROL_CALL_MS);
@@ -87,7 +92,7 @@ export class Holders {
   }
 
   /** Asks each of these nodes whether it has its shard of the stripe. `nodes` is in the order of the shards. */
-  async vouchAll(chunk: ChunkId, stripe: Stripe, nodes: readonly NodeNumber[], verify = false): Promise<readonly Vouched[]> {
+  async vouchAll(chunk: ChunkId, stripe: Stripe, nodes: readonly NodeNumber[], verify = false): Promise<readonly HolderAnswer[]> {
     return (await Promise.all(nodes.map((node, place) => this.vouch(node, [shardName(chunk, stripe, place)], verify)))).flat();
   }
 

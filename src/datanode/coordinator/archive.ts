@@ -29,7 +29,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
 import type { Settler } from "./settler.ts";
 
-export interface Archived {
+export interface ArchivedVersion {
   readonly version: Version;
   /** The content of the version, if it is small enough to be stored inline. */
   readonly content: Uint8Array;
@@ -109,7 +109,7 @@ export class Archive {
   }
 
   /** Reads the newest archived version. Undefined if the archive is empty. */
-  async newest(path: Path, head: Head): Promise<Archived | undefined> {
+  async newest(path: Path, head: Head): Promise<ArchivedVersion | undefined> {
     for (const number of archivedBelow(head, Number.POSITIVE_INFINITY)) {
       const stored = await this.stored(path, number);
       if (stored === undefined) continue;

@@ -11,7 +11,7 @@ import { isStaleMapError } from "../../core/cluster/map/stale.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { fullCode, Tally, writeNeed } from "../../core/register/quorum.ts";
-import { chunkId, chunksOf, type Extended, type NamedChunk } from "../../core/wire/extents.ts";
+import { chunkId, chunksOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Configuration, Confirm } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -39,7 +39,7 @@ export class ChunkConfirmer {
    * such as the source of a copy, or undefined if the file already owns them.
    * @throws QdfsError CHUNKS_MISSING with the counts of the chunk that has too few copies; STORAGE_FULL
    */
-  async confirm(path: Path, version: Extended, from: Path | undefined): Promise<void> {
+  async confirm(path: Path, version: VersionExtents, from: Path | undefined): Promise<void> {
     const { map } = this.#maps;
     const wanted = new Map<string, Wanted>();
     for (const named of chunksOf(version)) {

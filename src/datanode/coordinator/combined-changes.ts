@@ -7,7 +7,7 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import { KIB } from "../../core/limits.ts";
 import type { Decision } from "../../core/register/decide.ts";
 import { isInline } from "../../core/register/head.ts";
-import type { Proposed } from "../../core/register/proposer.ts";
+import type { ProposalOutcome } from "../../core/register/proposer.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import type { Attempt } from "./attempt.ts";
 
@@ -76,7 +76,7 @@ export class CombinedChanges {
    * Called when the proposal has failed, so that each change is retried from the queue. If no replica took the accept, the
    * changes are known to have had no effect.
    */
-  notChosen(proposed: Exclude<Proposed, { kind: "chosen" }>): void {
+  notChosen(proposed: Exclude<ProposalOutcome, { kind: "chosen" }>): void {
     const tookNothing = proposed.kind === "failed" || (proposed.kind === "refused" && !proposed.mayHaveTaken);
     if (!tookNothing) return;
     this.#attempt.changedNothing();

@@ -30,7 +30,7 @@ import { BucketSettings } from "./bucket-settings.ts";
 import { ChunkConfirmer } from "./chunk-confirmer.ts";
 import type { WaitingChange } from "./combined-changes.ts";
 import { ContentSource } from "./content-source.ts";
-import type { Dropped } from "./decider.ts";
+import type { DroppedVersions } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
@@ -43,7 +43,7 @@ export class Coordinator {
   readonly buckets: BucketSettings;
   readonly archive: Archive;
   readonly #queues = new FileQueues<NextPromise, WaitingChange>();
-  #onDropped: (path: Path, dropped: Dropped) => void = () => undefined;
+  #onDropped: (path: Path, dropped: DroppedVersions) => void = () => undefined;
 
   constructor(
     runtime: Runtime,
@@ -72,7 +72,7 @@ export class Coordinator {
   }
 
   /** Registers a callback for changes that have permanently deleted versions, at a client's request or by a bucket's settings. */
-  onDropped(run: (path: Path, dropped: Dropped) => void): void {
+  onDropped(run: (path: Path, dropped: DroppedVersions) => void): void {
     this.#onDropped = run;
   }
 

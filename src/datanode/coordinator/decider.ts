@@ -21,7 +21,7 @@ import type { ExternalLookups } from "../../core/register/mutations.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import type { Discard, Head, Mutate, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
-import type { Archive, Archived } from "./archive.ts";
+import type { Archive, ArchivedVersion } from "./archive.ts";
 import type { BucketSettings } from "./bucket-settings.ts";
 
 export interface DeciderParts {
@@ -33,7 +33,7 @@ export interface DeciderParts {
 }
 
 /** The versions that a change deletes permanently, by a discard, an overwrite in a bucket without a trash, or an upload's end. */
-export interface Dropped {
+export interface DroppedVersions {
   readonly versions: readonly Version[];
   /** "expired": retention has dropped them. That is reported only while automatic purging is on. */
   readonly reason: "discarded" | "replaced" | "upload-ended" | "expired";
@@ -41,7 +41,7 @@ export interface Dropped {
   readonly isErasable: boolean;
 }
 
-const UPLOAD_ENDED: Dropped = { versions: [], reason: "upload-ended", isErasable: false };
+const UPLOAD_ENDED: DroppedVersions = { versions: [], reason: "upload-ended", isErasable: false };
 
 /** The versioning periods that are assumed while a bucket's settings cannot be read. They keep every version. */
 const ALWAYS = [{ fromMs: Number.NEGATIVE_INFINITY }];
@@ -54,9 +54,9 @@ export class Decider {
   /** The time of the new version. A version that is being archived keeps its original time. */
   readonly #writtenAtMs: number;
   /** The archived version that becomes current again, if the last one in the head is discarded. */
-  recalled: Archived | undefined;
+  recalled: ArchivedVersion | undefined;
   /** The versions that the latest decision deletes permanently, if any. */
-  dropped: Dropped | undefined;
+  dropped: DroppedVersions | undefined;
 
   constructor(parts: DeciderParts, mutate: Mutate) {
     this.#parts = parts;
@@ -165,7 +165,7 @@ export class Decider {
   }
 }
 
-function droppedBy(base: Head, head: Head, reason: Dropped["reason"]): Dropped {
+function droppedBy(base: Head, head: Head, reason: DroppedVersions["reason"]): DroppedVersions {
   const versions = versionsOf(base).filter(({ version }) => keptVersion(head, version) === undefined);
   return { versions, reason, isErasable: reason === "replaced" && head.current.tombstone };
 }

@@ -16,7 +16,7 @@ import type { BallotCounter } from "../../core/register/counter.ts";
 import type { Decision } from "../../core/register/decide.ts";
 import { mayFold } from "../../core/register/folded.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
-import type { Folding, OnAccept } from "../../core/register/proposer.ts";
+import type { FoldedPrepare, OnAccept } from "../../core/register/proposer.ts";
 import { mostNeeded, writeNeed } from "../../core/register/quorum.ts";
 import type { AnswerBody, Ballot, Configuration, Head, Mutate, Mutated, Version } from "../../core/wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -25,7 +25,7 @@ import type { Attempt } from "./attempt.ts";
 import type { ChunkConfirmer } from "./chunk-confirmer.ts";
 import { type Change, CombinedChanges, type NewVersion, type WaitingChange } from "./combined-changes.ts";
 import type { ContentSource } from "./content-source.ts";
-import { Decider, type DeciderParts, type Dropped } from "./decider.ts";
+import { Decider, type DeciderParts, type DroppedVersions } from "./decider.ts";
 import type { FileQueues } from "./file-queue.ts";
 import { encodeValue, type Promises, type Rounds, type Try } from "./rounds.ts";
 
@@ -42,7 +42,7 @@ export interface FileChangeParts extends DeciderParts {
   readonly contents: ContentSource;
   readonly queues: FileQueues<NextPromise, WaitingChange>;
   readonly rounds: Rounds;
-  readonly dropped: (path: Path, dropped: Dropped) => void;
+  readonly dropped: (path: Path, dropped: DroppedVersions) => void;
 }
 
 export class FileChange implements WaitingChange {
@@ -242,7 +242,7 @@ export class FileChange implements WaitingChange {
   }
 
   /** Proposes the decided head, together with the changes that follow it. */
-  async #carryOut(at: Try, decision: Change, folding?: Folding): Promise<Done> {
+  async #carryOut(at: Try, decision: Change, folding?: FoldedPrepare): Promise<Done> {
     const { counter, queues, rounds } = this.#parts;
     const { attempt } = this;
     const { path } = attempt;

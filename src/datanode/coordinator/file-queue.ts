@@ -4,10 +4,10 @@
  */
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { FILE_QUEUE_MAX, KIB } from "../../core/limits.ts";
+import { FILE_QUEUE_MAX } from "../../core/limits.ts";
 
 /** The maximum number of queued and running operations at one coordinator. */
-const COORDINATOR_OPERATIONS_MAX = 16 * KIB;
+const COORDINATOR_OPERATIONS_MAX = 16_384;
 
 interface Task<Change> {
   readonly start: () => Promise<void>;

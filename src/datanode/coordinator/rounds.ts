@@ -16,10 +16,10 @@ import type { BallotCounter } from "../../core/register/counter.ts";
 import { stillHolds } from "../../core/register/erased.ts";
 import { absentHead, isInline } from "../../core/register/head.ts";
 import {
-  type Folding,
+  type FoldedPrepare,
   type OnAccept,
-  type Prepared,
-  type Proposed,
+  type PrepareOutcome,
+  type ProposalOutcome,
   prepare,
   propose,
   type Round,
@@ -44,7 +44,7 @@ interface ProposedHead {
   readonly sizeBytes: number;
 }
 
-export type Promises = Extract<Prepared, { kind: "promised" }>;
+export type Promises = Extract<PrepareOutcome, { kind: "promised" }>;
 type FoundHead = Pick<Promises, "head" | "forgotten" | "knownChosen">;
 type Value = Pick<Accept, "head" | "content" | "random" | "inline" | "combined">;
 
@@ -78,7 +78,7 @@ export class Rounds {
    */
   readonly heads = new BoundedCache<Path, ProposedHead>(HEADS_CACHE_BYTES, ({ sizeBytes }) => sizeBytes);
   /** Counts the runs of phase 2 by outcome. "refused" means that another coordinator was changing the file. */
-  readonly proposals: Record<Proposed["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
+  readonly proposals: Record<ProposalOutcome["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
 
   constructor({ runtime, maps, counter, replica, peers, contents }: RoundsParts) {
     this.#runtime = runtime;
@@ -176,8 +176,8 @@ export class Rounds {
     { configuration, ballot, next }: Try,
     value: Value,
     onAccept: OnAccept,
-    folding?: Folding,
-  ): Promise<Proposed> {
+    folding?: FoldedPrepare,
+  ): Promise<ProposalOutcome> {
     const replicas = replicasOf(configuration);
     const round = { path, configuration, ballot, next, replicas };
     const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding, this.#runtime.timers);
@@ -187,7 +187,7 @@ export class Rounds {
   }
 
   /** Waits before the next try, or throws the error if it is not temporary. */
-  async failed(attempt: Attempt, proposed: Exclude<Proposed, { kind: "chosen" }>): Promise<"retry"> {
+  async failed(attempt: Attempt, proposed: Exclude<ProposalOutcome, { kind: "chosen" }>): Promise<"retry"> {
     if (proposed.kind === "refused") {
       attempt.available();
       this.#counter.observe(proposed.floor.counter);

@@ -17,7 +17,7 @@ import type { Worker } from "../../core/workers/worker.ts";
 import { type Candidate, CandidateScan, type ScanParts, type Target } from "./candidate-scan.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
-import { Undelivered } from "./undelivered.ts";
+import { UndeliveredChanges } from "./undelivered.ts";
 
 const BATCH_MAX = 256;
 const PURGES_AT_ONCE = 16;
@@ -295,7 +295,7 @@ export class AutoPurge {
 
   async #purgeBatch(batch: readonly Candidate[]): Promise<void> {
     const { replica, runtime, store } = this.#parts;
-    const undelivered = new Undelivered(this.#parts);
+    const undelivered = new UndeliveredChanges(this.#parts);
     let purgedThroughMs = 0;
     await forEachConcurrently(batch, PURGES_AT_ONCE, async (candidate) => {
       for (const { path, successor } of candidate.targets) if (await undelivered.has(path, successor)) return;

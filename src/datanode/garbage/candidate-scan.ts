@@ -23,7 +23,7 @@ import { downloadGraceMs } from "./chunk-release.ts";
 import type { DroppedChunks } from "./dropped-chunks.ts";
 import { purgeableVersions } from "./exemptions.ts";
 import type { ReclaimParts } from "./reclaim-service.ts";
-import { Undelivered, type UndeliveredParts } from "./undelivered.ts";
+import { UndeliveredChanges, type UndeliveredChangesParts } from "./undelivered.ts";
 
 /** A scan returns this many of the oldest candidates. The next scan finds the others. */
 const CANDIDATES_MAX = 8_192;
@@ -53,12 +53,12 @@ interface Owner {
   readonly versionsWith: (chunk: ChunkId) => readonly Version[];
 }
 
-export type ScanParts = ReclaimParts & UndeliveredParts;
+export type ScanParts = ReclaimParts & UndeliveredChangesParts;
 
 export class CandidateScan {
   readonly #parts: ScanParts;
   readonly #worker: Worker;
-  readonly #undelivered: Undelivered;
+  readonly #undelivered: UndeliveredChanges;
   readonly #paging = { pageRows: PAGE_ROWS, isStopped: () => this.#worker.isStopped };
   readonly #owners = new BoundedCache<Path, Promise<Owner | undefined>>(2 * PAGE_ROWS);
   #found = new Map<string, Candidate>();
@@ -68,7 +68,7 @@ export class CandidateScan {
   constructor(parts: ScanParts, worker: Worker) {
     this.#parts = parts;
     this.#worker = worker;
-    this.#undelivered = new Undelivered(parts);
+    this.#undelivered = new UndeliveredChanges(parts);
   }
 
   get candidates(): Candidate[] {

@@ -38,7 +38,7 @@ import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { GARBAGE_OWNERS_PER_SEC, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { ownedIn } from "../../core/register/holdings.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
@@ -60,7 +60,7 @@ import { roundIntervalMs } from "./scheduling.ts";
 import type { UnfinishedPuts } from "./unfinished-puts.ts";
 
 /** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
-const ORPHANS_WATCHED_MAX = 16 * KIB;
+const ORPHANS_WATCHED_MAX = 16_384;
 
 export interface ChunkCollectorParts {
   readonly runtime: Runtime;

@@ -17,7 +17,7 @@ import { ReclaimService } from "./reclaim-service.ts";
 import { cleanupQueue } from "./scheduling.ts";
 import { StrayCollector, type StrayCollectorParts } from "./stray-collector.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
-import type { UndeliveredParts } from "./undelivered.ts";
+import type { UndeliveredChangesParts } from "./undelivered.ts";
 
 export class GarbageCollector {
   readonly #tombstones: TombstoneCollector;
@@ -32,7 +32,7 @@ export class GarbageCollector {
   readonly reclaims: ReclaimService;
 
   /** `catchUp` fetches the changes that this node has missed. */
-  constructor(parts: StrayCollectorParts & UndeliveredParts, catchUp: () => Promise<void>) {
+  constructor(parts: StrayCollectorParts & UndeliveredChangesParts, catchUp: () => Promise<void>) {
     this.#tombstones = new TombstoneCollector(parts);
     this.#orphans = new ChunkCollector(parts);
     this.#strays = new StrayCollector(parts);

@@ -20,8 +20,8 @@ import { archivedAt, archivedCount, newestArchived } from "../../core/register/a
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
-import { isOldName, MOVES_MAX, moveOf } from "../../core/wire/move-record.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
+import { isOldName, MOVES_MAX, moveOf } from "../../core/wire/rename-record.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";

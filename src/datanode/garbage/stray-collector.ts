@@ -19,7 +19,7 @@ import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/b
 import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkFiles, ChunkRow } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { isAbsent } from "../../core/register/ballot.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
@@ -34,7 +34,7 @@ import type { ChunkCollectorParts } from "./chunk-collector.ts";
 import { roundIntervalMs } from "./scheduling.ts";
 
 /** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
-const SUSPECTS_MAX = 16 * KIB;
+const SUSPECTS_MAX = 16_384;
 /** The files are listed after every start, and then once in this many orphan ages: by default, in time for each daily sitting. */
 const LIST_EVERY_AGES = 23;
 const LISTED_FILES_PER_SEC = 20_000;

@@ -27,7 +27,7 @@ import { replicasOf } from "../../core/cluster/map/map.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
-import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import { CATCH_UP_BATCH, COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import { newestStamp, sameOperation } from "../../core/register/head.ts";
@@ -44,7 +44,7 @@ import type { Replica } from "../replica/replica.ts";
 import { roundIntervalMs } from "./scheduling.ts";
 
 /** Tombstones that a DataNode watches at a time. The others wait in its change log. */
-const TOMBSTONES_WATCHED_MAX = 64 * KIB;
+const TOMBSTONES_WATCHED_MAX = 65_536;
 /** A tombstone's home watches it for at least this long, or the grace time if that is shorter, because clocks may be wrong. */
 const TOMBSTONE_WATCH_MS = 3_600_000;
 /** Files that one DataNode erases per second. Collecting garbage is a background job. */

@@ -23,7 +23,7 @@ import type { ChunkCollectorParts } from "./chunk-collector.ts";
 /** If a webhook is more pages of the log behind than this, all changes of its bucket count as undelivered. */
 const PAGES_MAX = 100;
 
-export interface UndeliveredParts extends ChunkCollectorParts {
+export interface UndeliveredChangesParts extends ChunkCollectorParts {
   readonly supernodes: SuperNodes;
 }
 
@@ -31,12 +31,12 @@ export interface UndeliveredParts extends ChunkCollectorParts {
 type Backlog = Map<Path, number>;
 
 /** Reads each backlog once. So its answers hold only for versions that were chosen before it was created. */
-export class Undelivered {
-  readonly #parts: UndeliveredParts;
+export class UndeliveredChanges {
+  readonly #parts: UndeliveredChangesParts;
   /** By webhook and bucket. */
   readonly #backlogs = new Map<string, Promise<Backlog>>();
 
-  constructor(parts: UndeliveredParts) {
+  constructor(parts: UndeliveredChangesParts) {
     this.#parts = parts;
   }
 

@@ -32,7 +32,7 @@ import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replic
 import { areOfTwoRestores } from "../../core/cluster/map/snapshot.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
-import type { Followed } from "../../core/datanode-ports.ts";
+import type { FollowedSuperNode } from "../../core/datanode-ports.ts";
 import type { Credentials } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
 import type { ClusterMap, Configuration, Run } from "../../core/wire/messages.ts";
@@ -47,18 +47,18 @@ export interface MapDisk {
    * before any answer is sent.
    */
   readonly adopt: (map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void) => Promise<void>;
-  readonly follow: (claim: Followed) => Promise<void>;
+  readonly follow: (claim: FollowedSuperNode) => Promise<void>;
   /** Verifies the SuperNode's signature on a map. Undefined in a cluster without authentication. */
   readonly checkMap?: Credentials["checkMap"] | undefined;
 }
 
 /** The generation that a node with this map and this promise follows; 0 if none. */
-export function generationOf(map: ClusterMap | undefined, followed: Followed | undefined): number {
+export function generationOf(map: ClusterMap | undefined, followed: FollowedSuperNode | undefined): number {
   return Math.max(map?.generation ?? 0, followed?.generation ?? 0);
 }
 
 /** Whether the SuperNode that this node has promised to follow is newer than the map that the node has. */
-export function isAhead({ generation, incarnation }: Followed, map: ClusterMap | undefined): boolean {
+export function isAhead({ generation, incarnation }: FollowedSuperNode, map: ClusterMap | undefined): boolean {
   if (generation !== map?.generation) return generation > (map?.generation ?? 0);
   return isAnotherIncarnation(map, incarnation);
 }
@@ -70,7 +70,7 @@ export function isAhead({ generation, incarnation }: Followed, map: ClusterMap |
  * A recovery that has no map yet is no incarnation. Only one recovery can open a generation (P17), so if another one has done so,
  * the recovery that this node follows has failed permanently, and the node may take the other one's maps.
  */
-export function followedIncarnation(map: ClusterMap | undefined, followed: Followed | undefined): string {
+export function followedIncarnation(map: ClusterMap | undefined, followed: FollowedSuperNode | undefined): string {
   if (followed?.isRecovery && followed.generation > (map?.generation ?? 0)) return "";
   if (followed !== undefined && isAhead(followed, map)) return followed.incarnation;
   return map?.lives?.at(-1)?.id ?? followed?.incarnation ?? "";
@@ -79,7 +79,7 @@ export function followedIncarnation(map: ClusterMap | undefined, followed: Follo
 export class AdoptedMap {
   readonly self: NodeNumber;
   #map: ClusterMap;
-  #followed: Followed | undefined;
+  #followed: FollowedSuperNode | undefined;
   readonly #disk: MapDisk;
   /** The most recently queued change of the map or the followed SuperNode. These changes run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
@@ -89,7 +89,7 @@ export class AdoptedMap {
   #onForged: (from: NodeNumber) => void = () => undefined;
 
   /** `map` and `followed` are as stored on disk. */
-  constructor(self: NodeNumber, map: ClusterMap, disk: MapDisk, followed?: Followed) {
+  constructor(self: NodeNumber, map: ClusterMap, disk: MapDisk, followed?: FollowedSuperNode) {
     this.self = self;
     this.#map = map;
     this.#disk = disk;
@@ -121,7 +121,7 @@ export class AdoptedMap {
    * @throws QdfsError SUPERSEDED if this replica follows another incarnation of this generation, or a newer generation. Details:
    * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
    */
-  follow(claim: Followed, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
+  follow(claim: FollowedSuperNode, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
     return this.#serialized(async () => {
       const again = claim.generation === this.#followed?.generation && claim.incarnation === this.#followed.incarnation;
       const problem = this.#validateLineage(claim.generation, incarnations);

@@ -1,6 +1,6 @@
 /** How a DataNode is admitted to its cluster. */
 
-import { type Again, again, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { again, deadline, type RetrySignal, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isAwaitingFence } from "../../core/base/error-details.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
@@ -107,7 +107,7 @@ async function isRestoredSince(
     between: () => sleep(runtime.timers, RESTORE_POLL_MS),
   };
   let member: Node | undefined;
-  const ask = async (): Promise<boolean | Again> => {
+  const ask = async (): Promise<boolean | RetrySignal> => {
     const { map } = await supernodes.call((supernode) => supernode.getMap());
     member = map.nodes.find(({ diskId }) => diskId === request.diskId);
     if (map.generation > known.generation) return member !== undefined && isUntouched(map, member);

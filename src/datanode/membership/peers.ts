@@ -6,9 +6,9 @@ import { Histogram } from "../../core/base/metrics/histogram.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Clock, Runtime, Session, SessionDialer } from "../../core/ports.ts";
-import type { Hedging, Replicas } from "../../core/register/proposer.ts";
+import type { HedgingPolicy, Replicas } from "../../core/register/proposer.ts";
 import { ReplicaChoice } from "../../core/routing/replica-choice.ts";
-import { Smoothed } from "../../core/routing/smoothed.ts";
+import { SmoothedTime } from "../../core/routing/smoothed.ts";
 import { errorOf } from "../../core/wire/failure.ts";
 import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
@@ -32,8 +32,8 @@ const QUICK_FACTOR = 4;
 
 /** The latency statistics of one replica. The smoothed values reflect its most recent answers. */
 interface Times {
-  readonly lookUp: Smoothed;
-  readonly accept: Smoothed;
+  readonly lookUp: SmoothedTime;
+  readonly accept: SmoothedTime;
   readonly lookUps: Histogram;
   readonly accepts: Histogram;
   acceptMeasuredAtMs: number;
@@ -142,7 +142,7 @@ export class Peers {
    * The policy for hedged requests: another replica is asked when one takes longer than nearly all answers do. The local replica
    * only waits for the local disk, so it is hedged only if that disk stalls.
    */
-  hedging(): Hedging {
+  hedging(): HedgingPolicy {
     this.#choice.began();
     const gone = (node: NodeNumber, waitedMs: number) =>
       node === this.self ? waitedMs >= PREPARE_HEDGE_MS : waitedMs >= QUORUM_TIMEOUT_MS || this.doubtful(node);
@@ -225,8 +225,8 @@ export class Peers {
     let times = this.#times.get(node);
     if (times === undefined) {
       times = {
-        lookUp: new Smoothed(),
-        accept: new Smoothed(),
+        lookUp: new SmoothedTime(),
+        accept: new SmoothedTime(),
         lookUps: new Histogram(),
         accepts: new Histogram(),
         acceptMeasuredAtMs: Number.NEGATIVE_INFINITY,

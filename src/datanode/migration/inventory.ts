@@ -13,8 +13,8 @@
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { joiningIn } from "../../core/cluster/map/moves.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { barrierNeed, reachesIn, scanNeed } from "../../core/register/quorum.ts";
 import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../core/wire/messages.ts";

@@ -57,14 +57,14 @@ export interface ChunkDifference {
  * * `lost`: this node had held the item, had lost it, and has it again.
  * * `damaged`: two replicas hold different data where only one can be right, and this node cannot tell which.
  */
-export interface Repaired {
+export interface RepairOutcome {
   readonly kind: "none" | "late" | "lost" | "damaged";
   /** A description of the file or chunk, for logs and alarms. */
   readonly what: string;
   readonly sizeBytes: number;
 }
 
-const NOTHING: Repaired = { kind: "none", what: "", sizeBytes: 0 };
+const NOTHING: RepairOutcome = { kind: "none", what: "", sizeBytes: 0 };
 
 export interface AntiEntropyRepairParts {
   readonly runtime: Runtime;
@@ -88,7 +88,7 @@ export class AntiEntropyRepair {
    * Repairs a file that differs from the peer's copy.
    * @throws QdfsError if it cannot be repaired now
    */
-  async file(difference: FileDifference): Promise<Repaired> {
+  async file(difference: FileDifference): Promise<RepairOutcome> {
     const { maps, replica, reconciler } = this.#parts;
     const { path, ballot, chosen, followed } = difference;
     const configuration = maps.configurationOf(path);
@@ -113,7 +113,7 @@ export class AntiEntropyRepair {
   }
 
   /** Handles a file for which both nodes have the same ballot: fetches missing inline bytes, or else compares the two heads. */
-  async #sameValue({ path, peer, ballot }: FileDifference, configuration: Configuration): Promise<Repaired> {
+  async #sameValue({ path, peer, ballot }: FileDifference, configuration: Configuration): Promise<RepairOutcome> {
     const { reconciler, replica } = this.#parts;
     const { current } = decodeHeld(replica.accepted(path).head); // it may be replaced while the bytes are fetched
     const restored: Version[] = [];
@@ -144,7 +144,7 @@ export class AntiEntropyRepair {
    * Fetches a chunk that the peer holds, if the head of its file names it.
    * @throws QdfsError if it cannot be repaired now
    */
-  async chunk({ chunk, owner, checksum }: ChunkDifference): Promise<Repaired> {
+  async chunk({ chunk, owner, checksum }: ChunkDifference): Promise<RepairOutcome> {
     const { store, chunkRepair } = this.#parts;
     const row = store.rowsOfChunk(chunk).find((one) => one.owner === owner);
     if (row !== undefined) {
@@ -162,6 +162,6 @@ export class AntiEntropyRepair {
   }
 }
 
-function twoHeads(path: Path): Repaired {
+function twoHeads(path: Path): RepairOutcome {
   return { kind: "damaged", what: `two replicas hold different heads of ${path} at the same ballot`, sizeBytes: 0 };
 }

@@ -41,7 +41,7 @@ export interface ReconcilerParts {
 }
 
 /** The result of restoring one version's inline bytes, which were missing or damaged on this node. */
-export interface Restored {
+export interface RestoredContent {
   readonly version: Version;
   readonly wasMissing: boolean;
   /** Why the bytes could not be fetched and written. Undefined on success. */
@@ -197,7 +197,7 @@ export class Reconciler {
    * Verifies the inline bytes of every version that the accepted head names. Fetches those that are damaged, and those that are
    * missing if `brings` is "all". Yields what was wrong.
    */
-  async *contents(path: Path, configuration: Configuration, brings: "all" | "damaged" = "all"): AsyncGenerator<Restored> {
+  async *contents(path: Path, configuration: Configuration, brings: "all" | "damaged" = "all"): AsyncGenerator<RestoredContent> {
     const { maps, peers } = this.#parts;
     const { contents } = holdingsOf(maps.map, maps.self, path, this.#acceptedHead(path));
     for (const version of contents) {
@@ -219,7 +219,7 @@ export class Reconciler {
     configuration: Configuration,
     version: Version,
     addedBytes: number,
-  ): Promise<Pick<Restored, "failure" | "isLost"> | undefined> {
+  ): Promise<Pick<RestoredContent, "failure" | "isLost"> | undefined> {
     const { contents, repairSpace, replica } = this.#parts;
     const found = await contents.fromOthers(path, configuration, version);
     if ("error" in found) return { failure: found.error, isLost: found.lost };

@@ -2,14 +2,14 @@
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { Log } from "../../core/ports.ts";
 import type { Alarms } from "../health/alarms.ts";
-import type { Repaired } from "../reconciler/anti-entropy-repair.ts";
+import type { RepairOutcome } from "../reconciler/anti-entropy-repair.ts";
 
 export class Findings {
   readonly #log: Log;
   /** Names compared; completed comparisons with all peers. */
   compared = 0;
   rounds = 0;
-  /** Items by kind (see Repaired): missed and fetched; lost and restored; damaged and not repaired. */
+  /** Items by kind (see RepairOutcome): missed and fetched; lost and restored; damaged and not repaired. */
   late = 0;
   lost = 0;
   damaged = 0;
@@ -29,7 +29,7 @@ export class Findings {
     this.#alarms = alarms;
   }
 
-  found({ kind, what, sizeBytes }: Repaired, peer: NodeNumber): void {
+  found({ kind, what, sizeBytes }: RepairOutcome, peer: NodeNumber): void {
     this.bytes += sizeBytes;
     switch (kind) {
       case "none":

@@ -36,7 +36,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { DAY_MS } from "../../core/base/units.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, KIB, MIB } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { ABSENT, ballotIn } from "../../core/register/ballot.ts";
 import type { Compared, HeldRange } from "../../core/wire/messages.ts";
@@ -47,13 +47,13 @@ import type { Workers } from "../../core/workers/workers.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
-import type { AntiEntropyRepair, Repaired } from "../reconciler/anti-entropy-repair.ts";
+import type { AntiEntropyRepair, RepairOutcome } from "../reconciler/anti-entropy-repair.ts";
 import { Findings } from "./anti-entropy-findings.ts";
 import type { MissedChunks } from "./missed-chunks.ts";
 import type { Range, RangeDigests } from "./range-digests.ts";
 
 /** Files or chunks in the ranges that are compared first, and the number of parts that a differing range is split into. */
-export const COMPARE_PAGE = 4 * KIB;
+export const COMPARE_PAGE = 4_096;
 export const COMPARE_FAN_OUT = 16;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, then STEADY while it is in use. */
 const COMPARE_RETURN_PER_SEC = 20_000;
@@ -350,7 +350,7 @@ export class AntiEntropy {
     });
   }
 
-  #repairOne(peer: NodeNumber, { range, within, followed }: Difference): Promise<Repaired> {
+  #repairOne(peer: NodeNumber, { range, within, followed }: Difference): Promise<RepairOutcome> {
     const { repair } = this.#parts;
     const { through, ballot, chosen = false, owner = "", checksum = "" } = range;
     if (within.chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });

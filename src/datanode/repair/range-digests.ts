@@ -15,7 +15,7 @@ import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf } from "../../core/cluster/map/map.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import type { ChunkRow, HeldFile, NodeStore } from "../../core/datanode-ports.ts";
-import { BATCH_BYTES_MAX, KIB } from "../../core/limits.ts";
+import { BATCH_BYTES_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Compare, Compared, HeldRange } from "../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
@@ -25,7 +25,7 @@ import type { Replica } from "../replica/replica.ts";
 import { chunkDigest, DigestSum, fileDigest } from "./held-digest.ts";
 
 /** Names that a replica examines for one question, and ranges in its answer. */
-export const COMPARE_LOOK_MAX = 4 * KIB;
+export const COMPARE_LOOK_MAX = 4_096;
 export const COMPARE_RANGES_MAX = 64;
 /** Time for one such answer. Each step waits for the current commit, and the asking side waits only for CONTROL_CALL_MS. */
 export const COMPARE_ANSWER_MS = 1_000;

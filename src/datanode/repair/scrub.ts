@@ -18,7 +18,7 @@ import { messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { isJoining } from "../../core/cluster/map/moves.ts";
+import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
 import type { ChunkFiles, NodeStore, StoredRow } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";

@@ -11,14 +11,14 @@ const OPERATIONS_LOGGED_MAX = 20;
 export type Reply = (answer: AnswerBody) => void;
 
 /** A value that is known to be chosen, fetched from a peer. `configuration` is the one in which the peer was asked (P15). */
-export type Learned = Omit<AcceptWrite, "chosen"> & {
+export type LearnedValue = Omit<AcceptWrite, "chosen"> & {
   readonly configuration: number;
   /** Whether the local copy at this ballot is damaged, and is overwritten with the same value (a ballot has one value, I3). */
   readonly repairs?: boolean;
 };
 
 /** Inline bytes that replace missing or damaged ones, with the number of the configuration in which they were fetched. */
-export type Filling = ContentWrite & { readonly configuration: number };
+export type ContentRefill = ContentWrite & { readonly configuration: number };
 
 /**
  * Passes a partition's deduplication watermark (`forgotten`) to a new replica, so that a retried operation on an erased file is
@@ -31,7 +31,7 @@ export interface ForgottenFloor {
 }
 
 /** A request to erase a tombstone (P14). `configuration` is the number of the configuration in which it was sent. */
-export type Erasing = Erase & { readonly configuration: number };
+export type TombstoneErasure = Erase & { readonly configuration: number };
 
 interface QueuedRequest<Kind extends string, Request> {
   readonly kind: Kind;
@@ -56,10 +56,10 @@ export type Entry =
   | QueuedRequest<"prepare", Prepare>
   | QueuedRequest<"read", Read>
   | QueuedRequest<"fetch", Fetch>
-  | QueuedRequest<"erase", Erasing>
+  | QueuedRequest<"erase", TombstoneErasure>
   | QueuedRequest<"forgottenFloor", ForgottenFloor>
-  | QueuedRequest<"learn", Learned>
-  | QueuedRequest<"fill", Filling>
+  | QueuedRequest<"learn", LearnedValue>
+  | QueuedRequest<"fill", ContentRefill>
   | NodeWrite;
 
 /** The entry for a prepare, accept, read or fetch. Undefined for any other request. */
@@ -72,14 +72,14 @@ export function entryOf({ accept, prepare, read, fetch, trace }: RequestBody, re
 }
 
 /** What a replica has accepted for a file. */
-export interface Accepted {
+export interface AcceptedValue {
   readonly ballot: Ballot;
   readonly head: Uint8Array;
   /** Whether the value is known to be chosen, either from its stored row or from a coordinator's hint. */
   readonly chosen: boolean;
 }
 
-export const NOTHING: Accepted = { ballot: ABSENT, head: NO_BYTES, chosen: true };
+export const NOTHING: AcceptedValue = { ballot: ABSENT, head: NO_BYTES, chosen: true };
 
 /** The writes that one batch of entries has staged, and the answers to send once they are durable. */
 export class CommitBatch {
@@ -88,7 +88,7 @@ export class CommitBatch {
   readonly extra: Partial<NodeWrites>[] = [];
   readonly erased: ErasedFile[] = [];
   readonly erasures: ErasureWrite[] = [];
-  readonly staged = new Map<Path, Accepted>();
+  readonly staged = new Map<Path, AcceptedValue>();
   readonly waiting: { readonly entry: Entry; readonly answer: AnswerBody }[] = [];
   ceiling: number | undefined;
 

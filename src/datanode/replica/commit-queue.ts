@@ -5,12 +5,12 @@
 import { assert } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
-import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../core/limits.ts";
+import { COMMIT_REQUESTS_MAX, MIB } from "../../core/limits.ts";
 import { storedBytes } from "../../core/wire/stored-bytes.ts";
 import { type Entry, writtenBy } from "./commit-batch.ts";
 
 /** The maximum number of requests that wait for a commit. Further requests are refused with OVERLOADED. */
-const REPLICA_QUEUE_MAX = 64 * KIB;
+const REPLICA_QUEUE_MAX = 65_536;
 /** The maximum size of the heads and inline bytes that wait for a commit, so that a stalled disk cannot exhaust the memory. */
 export const REPLICA_QUEUE_BYTES_MAX = 128 * MIB;
 

@@ -8,7 +8,14 @@ import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../core/register/ball
 import type { Erasures } from "../../core/register/erased.ts";
 import { newestStamp } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { type Accepted, type CommitBatch, type Entry, type Erasing, type ForgottenFloor, NOTHING } from "./commit-batch.ts";
+import {
+  type AcceptedValue,
+  type CommitBatch,
+  type Entry,
+  type ForgottenFloor,
+  NOTHING,
+  type TombstoneErasure,
+} from "./commit-batch.ts";
 
 /** The parts of the adopted map that a replica needs. */
 export interface ReplicaMaps {
@@ -36,7 +43,12 @@ export class EraseExecutor {
    * could come back, which is all that the other replicas rely on. A replica that holds nothing has erased the tombstone in an
    * earlier, interrupted round, or has never received the file.
    */
-  erase(entry: Entry, { path, ballot: of, forgotten, remove }: Erasing, accepted: Accepted, batch: CommitBatch): void {
+  erase(
+    entry: Entry,
+    { path, ballot: of, forgotten, remove }: TombstoneErasure,
+    accepted: AcceptedValue,
+    batch: CommitBatch,
+  ): void {
     const ballot = ballotIn(of);
     const absent = isAbsent(accepted.ballot);
     const head = absent ? undefined : headCodec.decode(accepted.head);

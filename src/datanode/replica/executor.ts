@@ -17,13 +17,13 @@ import { headCodec } from "../../core/wire/codec.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
 import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/messages.ts";
 import {
-  type Accepted,
+  type AcceptedValue,
   type CommitBatch,
+  type ContentRefill,
   type Entry,
-  type Erasing,
-  type Filling,
-  type Learned,
+  type LearnedValue,
   NOTHING,
+  type TombstoneErasure,
 } from "./commit-batch.ts";
 import { EraseExecutor, type ReplicaMaps } from "./erase-executor.ts";
 import type { VersionTrimmer } from "./version-trimmer.ts";
@@ -59,7 +59,7 @@ export class Executor {
   }
 
   /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
-  accepted(path: Path): Accepted {
+  accepted(path: Path): AcceptedValue {
     return this.#store.register(path) ?? NOTHING;
   }
 
@@ -119,7 +119,7 @@ export class Executor {
   }
 
   /** The file's accepted value, including the uncommitted writes of this batch. */
-  #view(path: Path, batch: CommitBatch): Accepted {
+  #view(path: Path, batch: CommitBatch): AcceptedValue {
     return batch.staged.get(path) ?? this.accepted(path);
   }
 
@@ -174,7 +174,7 @@ export class Executor {
     batch.waiting.push({ entry, answer: { accepted: {} } });
   }
 
-  #learn(entry: Entry, { configuration, ...learned }: Learned, batch: CommitBatch): void {
+  #learn(entry: Entry, { configuration, ...learned }: LearnedValue, batch: CommitBatch): void {
     this.#requireCurrentConfiguration(learned.path, configuration);
     const accepted = this.#view(learned.path, batch);
     const repairs = learned.repairs === true && sameBallot(learned.ballot, accepted.ballot);
@@ -183,7 +183,7 @@ export class Executor {
     batch.waiting.push({ entry, answer: {} });
   }
 
-  #fill(entry: Entry, { configuration, ...content }: Filling, batch: CommitBatch): void {
+  #fill(entry: Entry, { configuration, ...content }: ContentRefill, batch: CommitBatch): void {
     const { path, operationId } = content;
     this.#requireCurrentConfiguration(path, configuration);
     const accepted = this.#view(path, batch);
@@ -195,7 +195,7 @@ export class Executor {
     batch.waiting.push({ entry, answer: {} });
   }
 
-  #stage(write: AcceptWrite, before: Accepted, batch: CommitBatch): void {
+  #stage(write: AcceptWrite, before: AcceptedValue, batch: CommitBatch): void {
     assert(compareBallots(write.ballot, before.ballot) >= 0, "what is accepted only rises (P2)");
     batch.accepts.push(write);
     const { path, ballot, head, chosen } = write;
@@ -207,12 +207,12 @@ export class Executor {
    * Builds the answer to a successful prepare. For an absent file, `forgotten` comes from the erased tombstones of its partition
    * (P14). Any other file has that value in its head.
    */
-  promised(path: Path, { ballot, head, chosen }: Accepted): AnswerBody {
+  promised(path: Path, { ballot, head, chosen }: AcceptedValue): AnswerBody {
     const { forgotten } = this.#erasureAt(path);
     return { promised: { ballot, head, chosen, forgotten } };
   }
 
-  #erase(entry: Entry, erasing: Erasing, batch: CommitBatch): void {
+  #erase(entry: Entry, erasing: TombstoneErasure, batch: CommitBatch): void {
     if (batch.staged.has(erasing.path)) {
       this.#postpone(entry); // decide this after the staged write is committed
       return;
@@ -259,7 +259,7 @@ export class Executor {
  * The inline bytes of version `number` for an answer to a read. 0 is the current version. Undefined if this replica does not hold
  * them.
  */
-function inlineBytes(store: NodeStore, path: Path, { ballot, head }: Accepted, number: number): Uint8Array | undefined {
+function inlineBytes(store: NodeStore, path: Path, { ballot, head }: AcceptedValue, number: number): Uint8Array | undefined {
   if (isAbsent(ballot)) return undefined;
   if (number === 0) return store.current(path)?.content ?? undefined;
   const version = keptVersion(headCodec.decode(head), number);

@@ -17,15 +17,15 @@ import type { BallotCounter } from "../../core/register/counter.ts";
 import { errorOf, failureAnswer } from "../../core/wire/failure.ts";
 import type { Chosen, RequestBody } from "../../core/wire/messages.ts";
 import {
-  type Accepted,
+  type AcceptedValue,
   CommitBatch,
+  type ContentRefill,
   type Entry,
-  type Erasing,
   entryOf,
-  type Filling,
   type ForgottenFloor,
-  type Learned,
+  type LearnedValue,
   type Reply,
+  type TombstoneErasure,
 } from "./commit-batch.ts";
 import { CommitQueue } from "./commit-queue.ts";
 import type { ReplicaMaps } from "./erase-executor.ts";
@@ -91,7 +91,7 @@ export class Replica {
   }
 
   /** Learns a value that is known to be chosen. Resolves when it is durable, or at once if this replica's value is as new. */
-  learn(learned: Learned): Promise<void> {
+  learn(learned: LearnedValue): Promise<void> {
     return this.#durable((reply) => ({ kind: "learn", request: learned, reply }));
   }
 
@@ -99,12 +99,12 @@ export class Replica {
    * Replaces damaged or missing bytes of a version. Resolves when they are durable, or when the accepted head does not name the
    * version.
    */
-  fill(filling: Filling): Promise<void> {
+  fill(filling: ContentRefill): Promise<void> {
     return this.#durable((reply) => ({ kind: "fill", request: filling, reply }));
   }
 
   /** Executes one round of erasing a tombstone (P14). The reply says whether this replica is ready for that, or has erased it. */
-  erase(erasing: Erasing, reply: Reply): void {
+  erase(erasing: TombstoneErasure, reply: Reply): void {
     this.#enqueue({ kind: "erase", request: erasing, reply });
   }
 
@@ -157,7 +157,7 @@ export class Replica {
   }
 
   /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
-  accepted(path: Path): Accepted {
+  accepted(path: Path): AcceptedValue {
     return this.#executor.accepted(path);
   }
 

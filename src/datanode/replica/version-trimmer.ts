@@ -6,12 +6,11 @@
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { NodeStore, Trim } from "../../core/datanode-ports.ts";
-import { KIB } from "../../core/limits.ts";
 import type { Log } from "../../core/ports.ts";
 import { operationsNamed, versionsNamed } from "../../core/wire/head-summary.ts";
 
 /** The maximum number of overwritten files that a replica remembers until their new value is known to be chosen. */
-const SUPERSEDED_MAX = 64 * KIB;
+const SUPERSEDED_MAX = 65_536;
 
 export class VersionTrimmer {
   readonly #store: NodeStore;

@@ -30,7 +30,7 @@ import {
 } from "../../core/wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
-import type { Holders, ShardSpace, Vouched } from "../chunks/shard-holders.ts";
+import type { HolderAnswer, Holders, ShardSpace } from "../chunks/shard-holders.ts";
 import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -284,7 +284,7 @@ export class StripeSteps {
     });
   }
 
-  async #unassignMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly Vouched[]): Promise<number> {
+  async #unassignMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly HolderAnswer[]): Promise<number> {
     const holders = stripe.holders.map((node, place) => (answers[place] === "missing" ? NO_HOLDER : node));
     const struck = holders.filter((node, place) => node !== stripe.holders[place]).length;
     if (struck > 0) await this.#record(attempt, { ...stripe, holders }, hasCopy);

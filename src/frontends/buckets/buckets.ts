@@ -43,7 +43,7 @@ import { BUCKET_NAME_RULE, isBucketName } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { clearMark, setMark } from "./deletion-mark.ts";
 import { LeftOutRecord } from "./left-out.ts";
-import { Recent } from "./recent.ts";
+import { RecentValues } from "./recent.ts";
 import { StoredValue } from "./stored-value.ts";
 import { currentVersion, hasBegun, keptVersions, statusOf, storedId, switched } from "./versions.ts";
 import { isViewName, VIEW_NAME_RULE } from "./view-name.ts";
@@ -76,16 +76,16 @@ export class Buckets {
   readonly #client: Client;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
   /** Cache of stored settings. A cached undefined means that the bucket has no settings, or does not exist. */
-  readonly #settings: Recent<BucketSettings | undefined>;
+  readonly #settings: RecentValues<BucketSettings | undefined>;
   /** Cache of the default settings of buckets that exist only as directories. */
-  readonly #directories: Recent<BucketSettings>;
+  readonly #directories: RecentValues<BucketSettings>;
   readonly #sizes: BucketSizes;
 
   constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers">) {
     this.#client = client;
     this.#runtime = runtime;
-    this.#settings = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
-    this.#directories = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
+    this.#settings = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
+    this.#directories = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
     this.#sizes = new BucketSizes(client, runtime);
   }
 

@@ -11,7 +11,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { type BucketSettings, isBeingDeleted } from "../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { StoredValue, Versioned } from "./stored-value.ts";
+import type { StoredValue, VersionedValue } from "./stored-value.ts";
 import { storedId } from "./versions.ts";
 
 /** A second deletion shares a mark of at most this age, so that it does not make the first one fail. */
@@ -22,7 +22,7 @@ const WAIT = { timeoutMs: 5_000, pauseMs: 250 };
 /** Returns the marked version. If the settings have changed since `before`, the error satisfies `lostRace`. */
 export async function setMark(
   register: StoredValue<BucketSettings>,
-  before: Versioned<BucketSettings> | undefined,
+  before: VersionedValue<BucketSettings> | undefined,
   settings: BucketSettings,
   { nowMs, by }: { readonly nowMs: number; readonly by: string },
 ): Promise<VersionId> {

@@ -13,7 +13,7 @@ const BUCKETS_MAX = 10_000;
 /** A write that may go on without the settings waits this long for them, and at most for this share of its own time limit. */
 const OPTIONAL_READ = { timeoutMs: 2_000, share: 0.25 };
 
-export interface Known {
+export interface KnownSettings {
   /** The result of the last successful read. */
   readonly settings: BucketSettings | undefined;
   /** Why the last read has failed. */
@@ -28,8 +28,8 @@ export function hasBindingRule(settings: BucketSettings | undefined): boolean {
 export class KnownRules {
   readonly #client: Client;
   readonly #clock: Clock;
-  readonly #known = new BoundedCache<string, Known>(BUCKETS_MAX);
-  readonly #reading = new Map<string, Promise<Known>>();
+  readonly #known = new BoundedCache<string, KnownSettings>(BUCKETS_MAX);
+  readonly #reading = new Map<string, Promise<KnownSettings>>();
 
   constructor(client: Client, clock: Clock) {
     this.#client = client;
@@ -45,7 +45,7 @@ export class KnownRules {
   }
 
   /** `budgetMs` is the time limit of the write. */
-  async of(bucket: string, budgetMs: number): Promise<Known> {
+  async of(bucket: string, budgetMs: number): Promise<KnownSettings> {
     const last = this.#known.get(bucket);
     const nowMs = this.#clock.monotonicMs();
     if (last !== undefined && nowMs < last.untilMs) return last;
@@ -58,9 +58,9 @@ export class KnownRules {
     return isStillFailing && !isBound ? last : await reading;
   }
 
-  async #refresh(bucket: string, last: Known | undefined, timeoutMs: number): Promise<Known> {
+  async #refresh(bucket: string, last: KnownSettings | undefined, timeoutMs: number): Promise<KnownSettings> {
     const untilMs = this.#clock.monotonicMs() + SETTINGS_KNOWN_MS;
-    let known: Known;
+    let known: KnownSettings;
     try {
       known = { settings: await this.#read(`/${bucket}`, timeoutMs), untilMs };
     } catch (error) {

@@ -7,7 +7,7 @@
  */
 import { ignoreFailure, lostRace } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { StoredValue, Versioned, WriteOptions } from "./stored-value.ts";
+import type { StoredValue, VersionedValue, WriteOptions } from "./stored-value.ts";
 
 /** How often the holder must call `renew`. */
 export const LEASE_RENEW_MS = 5_000;
@@ -45,7 +45,7 @@ export class Lease<Value> {
   }
 
   /** @throws QdfsError as a read */
-  read(): Promise<Versioned<Value> | undefined> {
+  read(): Promise<VersionedValue<Value> | undefined> {
     return this.#register.read(this.#options.timeoutMs);
   }
 
@@ -57,7 +57,7 @@ export class Lease<Value> {
    * Acquires the lease if it is free or has expired, by storing `value` in place of `found`, which the caller has just read.
    * Returns what was stored, or undefined if another process holds the lease. @throws QdfsError as a put
    */
-  async tryAcquire(found: Versioned<Value> | undefined, value: Value): Promise<Value | undefined> {
+  async tryAcquire(found: VersionedValue<Value> | undefined, value: Value): Promise<Value | undefined> {
     if (found !== undefined && !this.#isAvailable(found)) return undefined;
     const held = this.#codec.withHolder(value, this.#id, this.#clock.wallMs());
     try {
@@ -85,7 +85,7 @@ export class Lease<Value> {
     return await this.#register.update(changed, this.#options);
   }
 
-  #isAvailable({ value, version }: Versioned<Value>): boolean {
+  #isAvailable({ value, version }: VersionedValue<Value>): boolean {
     // The register names this process if an earlier attempt succeeded without an answer.
     if ([NO_HOLDER, this.#id].includes(this.#codec.holderOf(value))) return true;
     const renewedAtMs = this.#codec.renewedAtMs?.(value);

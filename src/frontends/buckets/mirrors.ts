@@ -38,13 +38,13 @@ const Ancestor = v.object({ clusterId: v.string(), bucket: v.string(), createdAt
 export type Ancestor = v.InferOutput<typeof Ancestor>;
 
 /** The settings of the source that do not apply to a copy, because they would let the source destroy versions there. */
-const Withheld = v.object({
+const WithheldSettings = v.object({
   /** Versioning is suspended at the source. */
   isSuspended: v.boolean(),
   /** The lifecycle rules that are enabled at the source, by `ruleKey`. */
   rules: v.array(v.string()),
 });
-export type Withheld = v.InferOutput<typeof Withheld>;
+export type WithheldSettings = v.InferOutput<typeof WithheldSettings>;
 
 /** Identifies a rule in a few bytes, and without showing its name to the readers of the change feed. */
 export function ruleKey({ id }: LifecycleRule): string {
@@ -80,7 +80,7 @@ const MirrorState = v.looseObject({
   baselines: v.optional(v.array(Baseline)),
   /** What the mirror's key may not read at the source. */
   unreadable: v.optional(v.array(v.string())),
-  withheld: v.optional(Withheld),
+  withheld: v.optional(WithheldSettings),
   /** Why the last attempt has failed. The mirror keeps trying. */
   problem: v.optional(v.string()),
   /** Why the mirror waits for an operator. */

@@ -5,7 +5,7 @@ import type { Clock } from "../../core/ports.ts";
 const KNOWN_MAX = 10_000;
 
 /** A cache with a short TTL, measured from the start of each read. Concurrent callers share one read. */
-export class Recent<Value> {
+export class RecentValues<Value> {
   readonly #clock: Clock;
   readonly #knownMs: number;
   readonly #known = new BoundedCache<string, { readonly value: Promise<Value>; readonly untilMs: number }>(KNOWN_MAX);

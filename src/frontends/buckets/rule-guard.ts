@@ -20,7 +20,7 @@ import { bucketOf } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { hasBindingRule, KnownRules } from "./known-rules.ts";
 import { bindingSettings, defaultRetention, fitsQuota, growthBytes, WRITE_RULES } from "./object-writes.ts";
-import { Recent } from "./recent.ts";
+import { RecentValues } from "./recent.ts";
 import { currentVersion } from "./versions.ts";
 
 /** A quota that only causes warnings is not worth a count for each write, so the size of its bucket is cached this long. */
@@ -68,7 +68,7 @@ class RuleGuard implements WriteGuard {
   readonly #warn: Warn | undefined;
   readonly #rules: KnownRules;
   readonly #sizes: BucketSizes;
-  readonly #estimates: Recent<{ usedBytes: number }>;
+  readonly #estimates: RecentValues<{ usedBytes: number }>;
   readonly #timers: Time["timers"];
   /** Running totals for each bucket, which keep the parallel writes of one command from claiming the same room. */
   readonly #reservations = new BoundedCache<string, { reservedBytes: number; releasedBytes: number }>(BUCKETS_MAX);
@@ -81,7 +81,7 @@ class RuleGuard implements WriteGuard {
     this.#timers = runtime.timers;
     this.#rules = new KnownRules(client, runtime.clock);
     this.#sizes = new BucketSizes(client, runtime);
-    this.#estimates = new Recent(runtime.clock, ESTIMATE_KNOWN_MS);
+    this.#estimates = new RecentValues(runtime.clock, ESTIMATE_KNOWN_MS);
   }
 
   change(mutation: Mutation, send: (mutation: Mutation) => Promise<MutationDone>, passed?: RuleWarning[]): Promise<MutationDone> {

@@ -19,7 +19,7 @@ export interface Encoding<Value> {
   encode(value: Value): Uint8Array | Promise<Uint8Array>;
 }
 
-export interface Versioned<Value> {
+export interface VersionedValue<Value> {
   readonly value: Value;
   readonly version: FileVersion;
 }
@@ -61,7 +61,7 @@ export class StoredValue<Value> {
   }
 
   /** Returns undefined if nothing is stored. */
-  async read(timeoutMs?: number): Promise<Versioned<Value> | undefined> {
+  async read(timeoutMs?: number): Promise<VersionedValue<Value> | undefined> {
     try {
       const { bytes, version } = await this.#client.read(this.#register, timeoutMs === undefined ? {} : { timeoutMs });
       return { value: this.#encoding.decode(bytes), version };
@@ -72,7 +72,11 @@ export class StoredValue<Value> {
   }
 
   /** Stores `value` in place of `before`, without a retry. If the register has changed since, the error satisfies `lostRace`. */
-  async replace(before: Versioned<Value> | undefined, value: Value, { by, timeoutMs }: WriteOptions = {}): Promise<VersionId> {
+  async replace(
+    before: VersionedValue<Value> | undefined,
+    value: Value,
+    { by, timeoutMs }: WriteOptions = {},
+  ): Promise<VersionId> {
     const bytes = await this.#encoding.encode(value);
     return await this.#client.put(this.#register, bytes, {
       ...unchanged(before?.version),

@@ -3,7 +3,7 @@
  * opens only after all servers keep versions, and it shrinks everywhere before anything in it is deleted or added (P63).
  */
 
-import type { Purged, PurgeOptions } from "../../client/admin/purge.ts";
+import type { PurgeOptions, PurgeOutcome } from "../../client/admin/purge.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
@@ -145,7 +145,7 @@ export class Windows {
   }
 
   /** Purges like the client, after it has moved the windows of the buckets in `options.versioned` to the purge's cut-off. */
-  async purge(path: string, options: PurgeOptions, by: string, say: (text: string) => void): Promise<Purged> {
+  async purge(path: string, options: PurgeOptions, by: string, say: (text: string) => void): Promise<PurgeOutcome> {
     const { versioned = [], trash, versions, dryRun } = options;
     const onCutOff = async (beforeMs: number): Promise<void> => {
       for (const name of trash || versions ? versioned.map((directory) => directory.slice(1)) : []) {

@@ -1,7 +1,7 @@
 /** Builds the compressed files of the web console: the HTML page, its scripts, a style sheet and two fonts. */
 import { basename, join } from "node:path";
 
-export interface Bundled {
+export interface BundledFile {
   /** The file name, such as `index.html`. The names of the scripts and the style sheet contain content hashes. */
   readonly name: string;
   readonly packed: Uint8Array<ArrayBuffer>;
@@ -20,7 +20,7 @@ const FONTS = {
 export const PAGE_INPUT = { entrypoints: [join(import.meta.dir, "page/index.html")], external: ["*.woff2"] };
 
 /** Bundles the web console. `publicPath` is the URL prefix of its assets. The page names them by relative URLs. */
-export async function bundlePage(publicPath: string): Promise<readonly Bundled[]> {
+export async function bundlePage(publicPath: string): Promise<readonly BundledFile[]> {
   const { outputs } = await Bun.build({ ...PAGE_INPUT, minify: true, splitting: true });
   // Bun's own `publicPath` would also prefix the imports between scripts, which are in the same directory.
   const built = outputs.map(async (output) => {

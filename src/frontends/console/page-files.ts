@@ -1,5 +1,5 @@
 /** The static files of the web console. They are embedded in the executable, compressed (tools/build.ts). */
-import type { Bundled } from "./bundle.ts";
+import type { BundledFile } from "./bundle.ts";
 
 export interface PageFile {
   readonly packed: Uint8Array<ArrayBuffer>;
@@ -58,7 +58,7 @@ function headersOf(name: string): PageFile["headers"] {
 /** The compiler adds a hash to the name, as in `index.html-34j7z85h.gz`. */
 const EMBEDDED = /^(.+)-\w+\.gz$/;
 
-async function embedded(): Promise<readonly Bundled[]> {
+async function embedded(): Promise<readonly BundledFile[]> {
   const found = await Promise.all(
     Bun.embeddedFiles.map(async (file) => {
       const name = EMBEDDED.exec("name" in file ? String(file.name) : "")?.[1];

@@ -3,7 +3,7 @@
 import { signingTimeMs } from "../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
-import { noSuchKey, type Secrets, type Signed } from "../s3-protocol/secrets.ts";
+import { noSuchKey, type Secrets, type VerifiedSignature } from "../s3-protocol/secrets.ts";
 import type { AccessKeys } from "./access-keys.ts";
 import { KnownUsers, NOBODY } from "./known-users.ts";
 import type { ProviderConfig } from "./oidc/config.ts";
@@ -20,8 +20,8 @@ import { UserRegister } from "./users/register.ts";
 const GENERATED_KEY = /^(?:QDF[ST][0-9A-F]{16}|[0-9A-F]{20})$/;
 
 /** Both fields are undefined for a request that is not signed. */
-export interface Authenticated {
-  readonly signed: Signed | undefined;
+export interface Authentication {
+  readonly signed: VerifiedSignature | undefined;
   readonly signer: Signer | undefined;
 }
 
@@ -58,7 +58,7 @@ export class Callers {
    * `verify` checks the signature of a request, and may run twice.
    * @throws S3Error as `verify`; InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
    */
-  authenticate(nowMs: number, verify: (secrets: Secrets) => Signed | undefined): Promise<Authenticated> {
+  authenticate(nowMs: number, verify: (secrets: Secrets) => VerifiedSignature | undefined): Promise<Authentication> {
     return this.#withUsers(undefined, (users) => {
       let identity: Identity | undefined;
       const signed = verify((accessKey, token) => {
@@ -82,7 +82,7 @@ export class Callers {
   }
 
   /** Looks up the signer of a verified request again, because it may have been removed since. @throws S3Error as `identify` */
-  async signerOf(signed: Signed | undefined, ageMs?: number): Promise<Signer | undefined> {
+  async signerOf(signed: VerifiedSignature | undefined, ageMs?: number): Promise<Signer | undefined> {
     return signed && signerOf(signed, await this.identify(signed.accessKey, signed.token, ageMs));
   }
 
@@ -165,7 +165,7 @@ export class Callers {
   }
 }
 
-function signerOf({ accessKey, algorithm, authType, signedAtMs }: Signed, identity: Identity | undefined): Signer {
+function signerOf({ accessKey, algorithm, authType, signedAtMs }: VerifiedSignature, identity: Identity | undefined): Signer {
   if (identity === undefined) throw noSuchKey(accessKey);
   return { caller: identity.caller, secret: identity.secret, session: identity.session, algorithm, authType, signedAtMs };
 }

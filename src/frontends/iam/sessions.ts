@@ -12,7 +12,7 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isSameSecret } from "../../core/base/same-secret.ts";
 import type { Clock, Random } from "../../core/ports.ts";
 import { invalidValue, refused, S3Error } from "../s3-protocol/s3-error.ts";
-import type { Secret, Signed } from "../s3-protocol/secrets.ts";
+import type { Secret, VerifiedSignature } from "../s3-protocol/secrets.ts";
 import type { XmlElements } from "../s3-protocol/xml.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 import { ACCOUNT, assumedRoleArn, userArn } from "./policy/arn.ts";
@@ -66,7 +66,7 @@ export interface Identity {
 }
 
 /** Who has signed a request, and how. A caller that has proved itself without an S3 signature has only its identity. */
-export type Signer = Identity & Partial<Pick<Signed, "algorithm" | "authType" | "signedAtMs">>;
+export type Signer = Identity & Partial<Pick<VerifiedSignature, "algorithm" | "authType" | "signedAtMs">>;
 
 export class Sessions {
   readonly #keys: AccessKeys;

@@ -12,7 +12,7 @@ import { bucketOf } from "../buckets/bucket-name.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { hasBindingRule } from "../buckets/known-rules.ts";
 import { bindingSettings, rulesForFolderToken, WRITE_RULES } from "../buckets/object-writes.ts";
-import { Recent } from "../buckets/recent.ts";
+import { RecentValues } from "../buckets/recent.ts";
 import { readOnlyRefusal } from "../buckets/rule-guard.ts";
 
 const BUCKETS_MAX = 10_000;
@@ -24,7 +24,7 @@ export class BucketRules {
   readonly #buckets: Buckets;
   readonly #log: Runtime["log"];
   readonly #bestEffort: BestEffortRequests;
-  readonly #recent: Recent<BucketSettings | undefined>;
+  readonly #recent: RecentValues<BucketSettings | undefined>;
   /** The result of the last successful read of each bucket's settings. */
   readonly #last = new BoundedCache<
     string,
@@ -37,7 +37,7 @@ export class BucketRules {
     this.#buckets = new Buckets(client, runtime);
     this.#log = runtime.log;
     this.#bestEffort = new BestEffortRequests(runtime.timers, TIMEOUT_MS);
-    this.#recent = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#recent = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS);
   }
 
   /** The settings for a file or marker, at most a second old. Undefined: there are none. @throws QdfsError as a read */

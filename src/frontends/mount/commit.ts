@@ -37,7 +37,7 @@ import { rescue } from "./rescue.ts";
 import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import { appliedWriteBack } from "./unconfirmed.ts";
-import { type Found, inlineOf } from "./view.ts";
+import { type FoundEntry, inlineOf } from "./view.ts";
 
 const NAME_BYTES_MAX = 255;
 /** Backoff between commit attempts when several writers keep conflicting. */
@@ -148,7 +148,7 @@ type Resolution =
   | { readonly kind: "overwrite" };
 
 /** `newest` is what has the file's name now, and undefined if nothing has it. This function changes nothing. */
-function classifyConflict(node: Node, file: OpenFile, newest: Found | undefined): Resolution {
+function classifyConflict(node: Node, file: OpenFile, newest: FoundEntry | undefined): Resolution {
   if (isReplacedWhileLocked(node, file, newest?.version)) return { kind: "conflict-file" };
   if (newest !== undefined && newest.type !== "file") return { kind: "conflict-file" };
   const { edit } = file;
@@ -166,7 +166,7 @@ function classifyConflict(node: Node, file: OpenFile, newest: Found | undefined)
   }
 }
 
-function baseOf(found: Found | undefined): Base | undefined {
+function baseOf(found: FoundEntry | undefined): Base | undefined {
   return found?.version && { version: found.version, inline: found.inline };
 }
 

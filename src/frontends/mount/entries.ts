@@ -12,7 +12,7 @@ import type { Node } from "./node.ts";
 import type { OpenFiles } from "./open-files.ts";
 import { modeOf, ownerOf, storedMode } from "./stat.ts";
 import type { Tree } from "./tree.ts";
-import type { Caller, FileType, Opened, OpenFlags, Owner, Stat } from "./types.ts";
+import type { Caller, FileType, OpenedHandle, OpenFlags, Owner, Stat } from "./types.ts";
 
 const SET_GROUP = 0o2000;
 
@@ -28,7 +28,13 @@ export class Entries {
   }
 
   /** Creates a file. With O_EXCL an empty version is stored at once, to decide races; otherwise the first commit creates it. */
-  create(parent: Node, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }> {
+  create(
+    parent: Node,
+    name: string,
+    mode: number,
+    flags: OpenFlags,
+    caller: Caller,
+  ): Promise<OpenedHandle & { readonly stat: Stat }> {
     const tree = this.#tree;
     return this.#adding(parent, name, async () => {
       const node = flags.isExclusive

@@ -13,13 +13,13 @@ import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
-import { Recent } from "../buckets/recent.ts";
+import { RecentValues } from "../buckets/recent.ts";
 import { coverageOf, type PastStore } from "../past/coverage.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
 import type { MountOptions } from "./types.ts";
 import { VERSIONS_NAME, VersionsView } from "./versions-view.ts";
-import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+import { type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
 
 export class FilesView implements View {
   readonly isWritable: boolean;
@@ -28,7 +28,7 @@ export class FilesView implements View {
   readonly #options: MountOptions;
   readonly #log: Log;
   readonly #store: PastStore;
-  readonly #clocks: Recent<WindowClocks | undefined>;
+  readonly #clocks: RecentValues<WindowClocks | undefined>;
 
   constructor(client: Client, catalogue: Catalogue, options: MountOptions, runtime: Runtime) {
     this.#client = client;
@@ -36,11 +36,11 @@ export class FilesView implements View {
     this.#options = options;
     this.#log = runtime.log;
     this.#store = { client, runtime, buckets: new Buckets(client, runtime) };
-    this.#clocks = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#clocks = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS);
     this.isWritable = !options.isReadOnly && options.atMs === undefined;
   }
 
-  async find(place: Place, name: string, options: FindOptions): Promise<Found | undefined> {
+  async find(place: Place, name: string, options: FindOptions): Promise<FoundEntry | undefined> {
     const found = await this.findPath(joinPath(place.path, name), options, place);
     if (found !== undefined || name !== VERSIONS_NAME || !this.#options.hasVersions) return found;
     return { type: "directory", version: place.stored, view: new VersionsView(this.#client, this.#catalogue) };
@@ -51,7 +51,7 @@ export class FilesView implements View {
   }
 
   /** `parent`: the directory in which the path is, if the mount knows it. */
-  async findPath(path: Path, options: FindOptions, parent?: Place): Promise<Found | undefined> {
+  async findPath(path: Path, options: FindOptions, parent?: Place): Promise<FoundEntry | undefined> {
     if (this.#options.atMs !== undefined) return await this.#find(path, options);
     const askTime = async () => options.changedAtUs ?? (await this.#catalogue.changedAtUs(path));
     const isDirectoryLikely = options.was === "directory" || options.listedAs === "directory";
@@ -63,7 +63,7 @@ export class FilesView implements View {
     return { ...found, changedAtUs: isDirectoryLikely ? changedAtUs : await askTime() };
   }
 
-  async #find(path: Path, { was, listedAs, withContent = false }: FindOptions, parent?: Place): Promise<Found | undefined> {
+  async #find(path: Path, { was, listedAs, withContent = false }: FindOptions, parent?: Place): Promise<FoundEntry | undefined> {
     if (listedAs === "directory") {
       const marker = await this.#marker(path);
       // After a rename, what the listing has shown is outdated.
@@ -80,7 +80,7 @@ export class FilesView implements View {
     return isMissing ? undefined : await this.#directory(path, atRest, false);
   }
 
-  async #file(path: Path, withContent: boolean): Promise<Found | undefined> {
+  async #file(path: Path, withContent: boolean): Promise<FoundEntry | undefined> {
     if (withContent && this.#options.atMs === undefined) return await this.#currentContent(path);
     const version = await this.#version(path);
     if (version === undefined) return undefined;
@@ -89,7 +89,7 @@ export class FilesView implements View {
   }
 
   /** Fetches the current version and its inline content with one read. */
-  async #currentContent(path: Path): Promise<Found | undefined> {
+  async #currentContent(path: Path): Promise<FoundEntry | undefined> {
     try {
       const { version, body } = await this.#client.get(path);
       const inline = isInline(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
@@ -123,7 +123,7 @@ export class FilesView implements View {
    * A directory without a marker exists as long as it has entries. `isListed` is true if a listing has just shown it, and
    * undefined if it was known before; in that case it is assumed to exist when no SuperNode answers.
    */
-  async #directory(path: Path, marker: Version | undefined, isListed: boolean | undefined): Promise<Found | undefined> {
+  async #directory(path: Path, marker: Version | undefined, isListed: boolean | undefined): Promise<FoundEntry | undefined> {
     const exists = marker !== undefined || (isRegisterName(markerOf(path)) && (await this.#hasEntries(path, isListed)));
     return exists ? { type: "directory", version: marker, view: this } : undefined;
   }

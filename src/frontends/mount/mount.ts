@@ -18,7 +18,7 @@ import { rename } from "./rename.ts";
 import { SpaceMeter, withinQuota } from "./space.ts";
 import { Tree } from "./tree.ts";
 import { type FileSystem, type Kernel, type MountOptions, ROOT_NODE } from "./types.ts";
-import { contentOf, type Found } from "./view.ts";
+import { contentOf, type FoundEntry } from "./view.ts";
 
 /** Maximum length of a symbolic link's target, as on Linux. */
 const TARGET_BYTES_MAX = 4095;
@@ -50,7 +50,7 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
   const meter = new SpaceMeter(client, clock);
 
   return {
-    lookUp: told(async (parent, name, caller) => {
+    lookUp: withMountErrors(async (parent, name, caller) => {
       try {
         const node = await tree.lookUp(tree.node(parent), name);
         if (node === undefined) throw new MountError("ENOENT");
@@ -62,12 +62,12 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
       }
     }),
     forget: (id, references) => tree.forget(id, references),
-    stat: told(async (id) => {
+    stat: withMountErrors(async (id) => {
       const node = tree.node(id);
       await tree.freshen(node);
       return tree.stat(node);
     }),
-    setAttributes: told((id, changes, handle) => {
+    setAttributes: withMountErrors((id, changes, handle) => {
       const node = tree.writable(tree.node(id));
       const { sizeBytes } = changes;
       return tree.locked(node, async () => {
@@ -79,33 +79,33 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
       });
     }),
 
-    open: told((id, flags, caller) => files.open(tree.node(id), flags, caller)),
-    create: told((parent, name, mode, flags, caller) => entries.create(tree.node(parent), name, mode, flags, caller)),
-    read: told((handle, offset, sizeBytes) => files.read(handle, offset, sizeBytes)),
-    write: told((handle, offset, bytes, writer, appends) => files.write(handle, offset, bytes, writer, appends)),
-    flush: told((handle, closer) => files.flush(handle, closer)),
-    sync: told((handle) => files.sync(handle)),
-    release: told((handle) => files.release(handle)),
+    open: withMountErrors((id, flags, caller) => files.open(tree.node(id), flags, caller)),
+    create: withMountErrors((parent, name, mode, flags, caller) => entries.create(tree.node(parent), name, mode, flags, caller)),
+    read: withMountErrors((handle, offset, sizeBytes) => files.read(handle, offset, sizeBytes)),
+    write: withMountErrors((handle, offset, bytes, writer, appends) => files.write(handle, offset, bytes, writer, appends)),
+    flush: withMountErrors((handle, closer) => files.flush(handle, closer)),
+    sync: withMountErrors((handle) => files.sync(handle)),
+    release: withMountErrors((handle) => files.release(handle)),
 
-    makeLink: told((parent, name, target, caller) => entries.makeLink(tree.node(parent), name, target, caller)),
-    readLink: told((id) => readLink(tree, tree.node(id))),
-    makeDirectory: told((parent, name, mode, caller) => entries.makeDirectory(tree.node(parent), name, mode, caller)),
-    unlink: told((parent, name) => entries.unlink(tree.node(parent), name)),
-    removeDirectory: told((parent, name) => entries.removeDirectory(tree.node(parent), name)),
-    rename: told((parent, name, newParent, newName, mayReplace) =>
+    makeLink: withMountErrors((parent, name, target, caller) => entries.makeLink(tree.node(parent), name, target, caller)),
+    readLink: withMountErrors((id) => readLink(tree, tree.node(id))),
+    makeDirectory: withMountErrors((parent, name, mode, caller) => entries.makeDirectory(tree.node(parent), name, mode, caller)),
+    unlink: withMountErrors((parent, name) => entries.unlink(tree.node(parent), name)),
+    removeDirectory: withMountErrors((parent, name) => entries.removeDirectory(tree.node(parent), name)),
+    rename: withMountErrors((parent, name, newParent, newName, mayReplace) =>
       rename(tree, entries, { parent: tree.node(parent), name }, { parent: tree.node(newParent), name: newName }, mayReplace),
     ),
 
     openDirectory: (id) => listings.open(tree.node(id)),
-    readDirectory: told((handle, offset, take) => listings.read(handle, offset, take)),
+    readDirectory: withMountErrors((handle, offset, take) => listings.read(handle, offset, take)),
     releaseDirectory: (handle) => listings.release(handle),
 
-    listXattrs: told((id) => listXattrs(tree, tree.node(id))),
-    getXattr: told((id, name) => getXattr(tree, tree.node(id), name)),
-    setXattr: told((id, name, value, only) => setXattr(tree, tree.node(id), name, value, only)),
-    removeXattr: told((id, name) => setXattr(tree, tree.node(id), name, null, "replace")),
+    listXattrs: withMountErrors((id) => listXattrs(tree, tree.node(id))),
+    getXattr: withMountErrors((id, name) => getXattr(tree, tree.node(id), name)),
+    setXattr: withMountErrors((id, name, value, only) => setXattr(tree, tree.node(id), name, value, only)),
+    removeXattr: withMountErrors((id, name) => setXattr(tree, tree.node(id), name, null, "replace")),
 
-    space: told(async (id = ROOT_NODE) => {
+    space: withMountErrors(async (id = ROOT_NODE) => {
       const [space, quota] = await Promise.all([meter.read(), tree.quotas.of(tree.node(id).register)]);
       return withinQuota(space, quota);
     }),
@@ -114,8 +114,8 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
   };
 }
 
-async function findRoot(view: FilesView, { root, atMs }: MountOptions): Promise<Found> {
-  const found: Found | undefined =
+async function findRoot(view: FilesView, { root, atMs }: MountOptions): Promise<FoundEntry> {
+  const found: FoundEntry | undefined =
     root === ROOT ? { type: "directory", version: undefined, view } : await view.findPath(root, {});
   if (found?.type === "directory") return found;
   if (found !== undefined)
@@ -137,7 +137,7 @@ async function readLink(tree: Tree, node: Node): Promise<Uint8Array> {
 }
 
 /** Wraps a call so that expected failures become MountErrors with an errno. */
-function told<Inputs extends readonly unknown[], Result>(
+function withMountErrors<Inputs extends readonly unknown[], Result>(
   call: (...inputs: Inputs) => Promise<Result>,
 ): (...inputs: Inputs) => Promise<Result> {
   return async (...inputs) => {

@@ -5,7 +5,7 @@ import type { Version } from "../../core/wire/messages.ts";
 import { KernelCache } from "./kernel-cache.ts";
 import type { OpenFile } from "./open-file.ts";
 import type { FileType, NodeId, Owner, Time } from "./types.ts";
-import type { Found, Place, View } from "./view.ts";
+import type { FoundEntry, Place, View } from "./view.ts";
 
 /** Changes of attributes that are not stored yet. Null removes a key of the metadata. */
 export interface Changes {
@@ -63,7 +63,7 @@ export class Node implements Place {
 
   readonly cache = new KernelCache();
 
-  constructor(id: NodeId, parent: Node | undefined, name: string, found: Found, nowMs: number) {
+  constructor(id: NodeId, parent: Node | undefined, name: string, found: FoundEntry, nowMs: number) {
     this.id = id;
     this.parent = parent;
     this.name = name;

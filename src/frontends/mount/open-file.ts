@@ -35,7 +35,7 @@ export interface OpenHandle extends OpenFlags {
 }
 
 /** A write-back whose outcome is unknown, and the size that the file had. */
-export interface Unconfirmed {
+export interface UnconfirmedWriteBack {
   readonly operation: string;
   readonly sizeBytes: number;
 }
@@ -98,7 +98,7 @@ export class OpenFile {
   /** The file was truncated to zero. Even if it was already empty, the next write then counts as replacing the file. */
   #wasEmptied = false;
   #provisional: Provisional | undefined;
-  #unconfirmed: readonly Unconfirmed[] = [];
+  #unconfirmed: readonly UnconfirmedWriteBack[] = [];
   #hasConflict = false;
   #failure: MountError | undefined;
 
@@ -141,7 +141,7 @@ export class OpenFile {
   }
 
   /** Write-backs with an unknown outcome, oldest first. All had the same precondition, so at most one was applied. */
-  get unconfirmed(): readonly Unconfirmed[] {
+  get unconfirmed(): readonly UnconfirmedWriteBack[] {
     return this.#unconfirmed;
   }
 
@@ -344,7 +344,7 @@ export class OpenFile {
   }
 
   /** Resolves the unconfirmed write-backs once the file has a newer version. `applied`: the one that took effect, if any. */
-  settle(applied: Unconfirmed | undefined): void {
+  settle(applied: UnconfirmedWriteBack | undefined): void {
     this.#unconfirmed = [];
     if (applied === undefined) return;
     if (this.#edit.kind === "appended") this.#edit = { kind: "appended", from: applied.sizeBytes };

@@ -14,7 +14,7 @@ import { type CommitReason, OpenFile, type OpenHandle } from "./open-file.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
 import { inodeOf, modeOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
-import { type Caller, type Closer, type HandleId, type Opened, type OpenFlags, UNKNOWN_PID } from "./types.ts";
+import { type Caller, type Closer, type HandleId, type OpenedHandle, type OpenFlags, UNKNOWN_PID } from "./types.ts";
 import { inlineOf } from "./view.ts";
 import { WriteBacks } from "./write-back.ts";
 
@@ -93,7 +93,7 @@ export class OpenFiles {
     return atMs - retry.sinceMs <= this.#tree.ports.options.timeoutMs;
   }
 
-  async open(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
+  async open(node: Node, flags: OpenFlags, caller: Caller): Promise<OpenedHandle> {
     const tree = this.#tree;
     const { clock, kernel } = tree.ports;
     const calledMs = clock.monotonicMs();
@@ -163,7 +163,7 @@ export class OpenFiles {
   }
 
   /** Opens a file that was just created, and is empty. The caller must hold the lock on its path. */
-  async created(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
+  async created(node: Node, flags: OpenFlags, caller: Caller): Promise<OpenedHandle> {
     this.#retrying.delete(caller.pid);
     const handle = await this.#attach(node, flags, NO_BYTES, caller.pid);
     this.#get(handle).file.created(this.#get(handle), node.stored);

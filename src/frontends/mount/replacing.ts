@@ -10,7 +10,7 @@ import type { Clock, Runtime } from "../../core/ports.ts";
 const REACH_MS = 1_000;
 const RETRY_MS = 10_000;
 
-export class Replacing {
+export class ReplaceSupport {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #log: Runtime["log"];

@@ -21,11 +21,11 @@ import { MountError } from "./errors.ts";
 import { type NameState, Node } from "./node.ts";
 import { PathLocks } from "./path-locks.ts";
 import { Quotas } from "./quotas.ts";
-import { Replacing } from "./replacing.ts";
+import { ReplaceSupport } from "./replacing.ts";
 import { Retention } from "./retention.ts";
 import { statOf } from "./stat.ts";
 import { type Kernel, type MountOptions, type NodeId, ROOT_NODE, type Stat } from "./types.ts";
-import type { FindOptions, Found } from "./view.ts";
+import type { FindOptions, FoundEntry } from "./view.ts";
 
 /** How old the answer to `stat` may be. */
 export const FRESH_MS = 1_000;
@@ -42,7 +42,7 @@ export interface TreePorts extends DraftPorts {
 export class Tree {
   readonly ports: TreePorts;
   readonly locks = new PathLocks();
-  readonly replacing: Replacing;
+  readonly replacing: ReplaceSupport;
   readonly buckets: BucketRules;
   readonly quotas: Quotas;
   readonly retention: Retention;
@@ -58,9 +58,9 @@ export class Tree {
   /** The last look-up that failed, and when, by the monotonic clock. */
   #failed: { readonly error: unknown; readonly atMs: number } | undefined;
 
-  constructor(ports: TreePorts, root: Found) {
+  constructor(ports: TreePorts, root: FoundEntry) {
     this.ports = ports;
-    this.replacing = new Replacing(ports.client, ports.clock, ports.runtime.log);
+    this.replacing = new ReplaceSupport(ports.client, ports.clock, ports.runtime.log);
     this.buckets = new BucketRules(ports.client, ports.runtime);
     this.quotas = new Quotas(ports.client, ports.runtime, this.buckets, this.open);
     this.retention = new Retention(ports.client, ports.runtime, this.buckets);
@@ -160,7 +160,7 @@ export class Tree {
     }
   }
 
-  #absorb(parent: Node, name: string, found: Found | undefined, askedMs: number): Node | undefined {
+  #absorb(parent: Node, name: string, found: FoundEntry | undefined, askedMs: number): Node | undefined {
     let node = parent.children?.get(name);
     if (node !== undefined && !this.#follow(node, found)) {
       this.detach(node, "displaced");
@@ -172,7 +172,7 @@ export class Tree {
   }
 
   /** Updates the node from a lookup result. Returns false if the node cannot represent what was found. */
-  #follow(node: Node, found: Found | undefined): boolean {
+  #follow(node: Node, found: FoundEntry | undefined): boolean {
     const { stored } = node;
     // A new file may already be in the cluster, if its first write-back had an unknown outcome.
     if (node.type !== "directory" && stored === undefined)
@@ -237,7 +237,7 @@ export class Tree {
   }
 
   /** Creates a node without references, and displaces any earlier node of that name. The caller must hold the path lock. */
-  add(parent: Node, name: string, found: Found): Node {
+  add(parent: Node, name: string, found: FoundEntry): Node {
     this.#lastId += 1;
     const node = new Node(this.#lastId, undefined, name, found, this.#startedAtMs);
     node.checkedMs = this.ports.clock.monotonicMs();

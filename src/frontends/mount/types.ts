@@ -25,7 +25,7 @@ export interface Caller extends Owner {
 }
 
 /** A writable descriptor that is being closed. */
-export interface Closed {
+export interface ClosingDescriptor {
   readonly inode: bigint;
   readonly appends: boolean;
   /** The ID of the thread that opened the descriptor. */
@@ -41,7 +41,7 @@ export interface Closer {
   /** Whether the given thread belongs to another process. Returns false if that cannot be determined. */
   isOtherProcess(thread: number): Promise<boolean>;
   /** Whether the closer, the opener or a related process still has a descriptor that matches the closed one. */
-  isOpenElsewhere(closed: Closed): Promise<boolean>;
+  isOpenElsewhere(closed: ClosingDescriptor): Promise<boolean>;
 }
 
 /** A timestamp as versions store it: milliseconds since the Unix epoch, plus nanoseconds. */
@@ -85,7 +85,7 @@ export interface OpenFlags {
   readonly isExclusive?: boolean;
 }
 
-export interface Opened {
+export interface OpenedHandle {
   readonly handle: HandleId;
   /** If false, the kernel must drop its cached pages of this file. */
   readonly keepsPages: boolean;
@@ -119,9 +119,15 @@ export interface FileSystem {
   setAttributes(node: NodeId, changes: AttributeChanges, handle?: HandleId): Promise<Stat>;
 
   /** Rejects with ESTALE if the kernel's attributes are outdated. The kernel then repeats the lookup and the open once. */
-  open(node: NodeId, flags: OpenFlags, caller: Caller): Promise<Opened>;
+  open(node: NodeId, flags: OpenFlags, caller: Caller): Promise<OpenedHandle>;
   /** Creates and opens a file. The kernel calls this after `lookUp` has found no such name. */
-  create(parent: NodeId, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }>;
+  create(
+    parent: NodeId,
+    name: string,
+    mode: number,
+    flags: OpenFlags,
+    caller: Caller,
+  ): Promise<OpenedHandle & { readonly stat: Stat }>;
   /** Returns fewer bytes than requested only at the end of the file. The caller owns the returned buffers and may free them. */
   read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
   /**

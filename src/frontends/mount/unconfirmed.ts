@@ -5,7 +5,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import { MIB } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import type { Node } from "./node.ts";
-import type { OpenFile, Unconfirmed } from "./open-file.ts";
+import type { OpenFile, UnconfirmedWriteBack } from "./open-file.ts";
 import { idOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 
@@ -15,7 +15,7 @@ export async function appliedWriteBack(
   node: Node,
   file: OpenFile,
   newest: Base | undefined,
-): Promise<Unconfirmed | undefined> {
+): Promise<UnconfirmedWriteBack | undefined> {
   const { unconfirmed, edit } = file;
   // A full history drops write-backs early (P49), but the head remembers recent operations without their versions.
   const head = await tree.ports.client.leases.read(node.path, tree.ports.options.timeoutMs);
@@ -43,7 +43,7 @@ export async function appliedWriteBack(
   if (edit.kind !== "appended" || newest === undefined || fileIdOf(newest.version) !== idOf(node)) return undefined;
   const theirs = new Draft(tree.ports, node.path, newest);
   try {
-    let applied: Unconfirmed | undefined;
+    let applied: UnconfirmedWriteBack | undefined;
     for (const one of unconfirmed) {
       if (!(await haveSameBytes(file.draft, theirs, applied?.sizeBytes ?? edit.from, one.sizeBytes))) break;
       applied = one;

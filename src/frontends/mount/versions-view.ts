@@ -9,7 +9,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { joinPath } from "../../core/base/path.ts";
 import { Kind, type Version } from "../../core/wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
-import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+import { type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
 
 /** The hidden directory of versions. It is never listed, so tree walks skip it. A real entry with this name hides it. */
 export const VERSIONS_NAME = ".versions";
@@ -28,7 +28,7 @@ export class VersionsView implements View {
     this.#catalogue = catalogue;
   }
 
-  async find(place: Place, name: string): Promise<Found | undefined> {
+  async find(place: Place, name: string): Promise<FoundEntry | undefined> {
     const file = joinPath(directoryOf(place), name);
     if (!(await versionsOf(this.#client, file, { limit: NEWEST_VERSIONS })).some(isReadable)) return undefined;
     return { type: "directory", version: place.stored, view: new FileVersionsView(this.#client) };
@@ -49,7 +49,7 @@ class FileVersionsView implements View {
     this.#client = client;
   }
 
-  async find(place: Place, name: string, { withContent }: FindOptions): Promise<Found | undefined> {
+  async find(place: Place, name: string, { withContent }: FindOptions): Promise<FoundEntry | undefined> {
     const register = fileOf(place);
     const version = /^[1-9]\d{0,14}$/.test(name) ? await this.#client.head(register, { version: Number(name) }) : undefined;
     if (version === undefined) return undefined;

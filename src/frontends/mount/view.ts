@@ -9,7 +9,7 @@ import { Kind, type Version } from "../../core/wire/messages.ts";
 import type { FileType } from "./types.ts";
 
 /** The result of looking up a name. */
-export interface Found {
+export interface FoundEntry {
   readonly type: FileType;
   /** The file's version, or a directory's marker. Undefined for a directory without a marker. */
   readonly version: Version | undefined;
@@ -54,7 +54,7 @@ export interface NamesPage {
 
 export interface View {
   readonly isWritable: boolean;
-  find(place: Place, name: string, options: FindOptions): Promise<Found | undefined>;
+  find(place: Place, name: string, options: FindOptions): Promise<FoundEntry | undefined>;
   /** The first page begins after "". @throws QdfsError, MountError EIO: a listing is complete, or an error */
   list(place: Place, after: string, limit: number): Promise<NamesPage>;
 }

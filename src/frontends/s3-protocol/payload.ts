@@ -18,7 +18,7 @@ import { bodyHash } from "./hash-thread.ts";
 import { PieceReader } from "./piece-reader.ts";
 import { namesIn, type S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
-import type { Signed } from "./secrets.ts";
+import type { VerifiedSignature } from "./secrets.ts";
 import { contentSha256 } from "./signature.ts";
 
 export interface PayloadSummary {
@@ -47,7 +47,7 @@ export interface Payload {
  */
 export function payloadOf(
   request: S3Request,
-  signed: Signed | undefined,
+  signed: VerifiedSignature | undefined,
   source: AsyncIterable<Uint8Array>,
   wanted?: Algorithm,
 ): Payload {
@@ -121,7 +121,7 @@ export function payloadOf(
 }
 
 /** Undefined: the body is not encoded. Content-Encoding is unreliable, because some clients omit `aws-chunked` there. */
-function formatOf(sha256: string, signed: Signed | undefined): ChunkedFormat | undefined {
+function formatOf(sha256: string, signed: VerifiedSignature | undefined): ChunkedFormat | undefined {
   if (sha256 === "UNSIGNED-PAYLOAD" || /^[0-9a-f]{64}$/i.test(sha256)) return undefined;
   if (sha256 === "STREAMING-UNSIGNED-PAYLOAD-TRAILER") return { hasTrailer: true };
   const signer = signed?.chunkSigner;

@@ -9,7 +9,7 @@ import { gathered, PieceReader } from "./piece-reader.ts";
 import { checkPolicy, type SizeRange } from "./post-policy.ts";
 import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
-import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } from "./secrets.ts";
+import { checkSignature, SESSION_TOKEN, type Secrets, secretOf, type VerifiedSignature } from "./secrets.ts";
 import { ALGORITHM, signerOf, timeOf } from "./signature.ts";
 import { signV2 } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
@@ -24,7 +24,7 @@ export interface PostForm {
   /** The put that the form stands for. Its headers are the fields of the form. */
   readonly request: S3Request;
   /** Undefined: the form is not signed. */
-  readonly signed: Signed | undefined;
+  readonly signed: VerifiedSignature | undefined;
   readonly payload: Payload;
 }
 
@@ -101,7 +101,7 @@ export function formAnswer({ request: { path, bucket, key, headers } }: PostForm
   return { status: status === "200" ? 200 : 204, location, body: "" };
 }
 
-function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets): Signed {
+function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets): VerifiedSignature {
   const token = fields.get(SESSION_TOKEN);
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {

@@ -17,7 +17,7 @@ export interface ChunkSigner {
   sign(kind: "PAYLOAD" | "TRAILER", previous: string, ...hashes: readonly string[]): string;
 }
 
-export interface Signed {
+export interface VerifiedSignature {
   readonly accessKey: string;
   /** The session token, for temporary credentials. */
   readonly token: string | undefined;

@@ -7,7 +7,15 @@ import { isSameSecret } from "../../core/base/same-secret.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import { isHeaderInUrl, type S3Request, uriDecoded } from "./request.ts";
 import { S3Error } from "./s3-error.ts";
-import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
+import {
+  checkSkew,
+  SESSION_TOKEN,
+  type Secret,
+  type Secrets,
+  secretOf,
+  type VerifiedSignature,
+  wrongSignature,
+} from "./secrets.ts";
 
 const OF_S3CMD = `acl cors delete lifecycle location logging notification partNumber policy requestPayment restore torrent
   uploadId uploads versionId versioning versions website`;
@@ -30,7 +38,7 @@ interface PresentedSignatureV2 {
   readonly accessKey: string;
   /** In base64. */
   readonly signature: string;
-  readonly authType: Signed["authType"];
+  readonly authType: VerifiedSignature["authType"];
   /** What the client may have signed as the date, the usual one first. */
   readonly dates: readonly string[];
 }
@@ -40,7 +48,7 @@ export function isSignedWithV2({ headers, query }: S3Request): boolean {
 }
 
 /** @throws S3Error if the signature is wrong, malformed or expired, or leaves out a parameter that it must cover */
-export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: number): Signed {
+export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: number): VerifiedSignature {
   const headers = signedHeadersOf(request);
   const { accessKey, signature, authType, dates } = request.headers.has("authorization")
     ? claimOfHeaders(request.headers, nowMs)
@@ -123,7 +131,11 @@ function resourcesOf({ path, bucket, key, query }: S3Request, known: ReadonlySet
  * is meant to be shared, so it may have only meaningless extras, like the `?v=2` of a web page. A read that is signed in its
  * headers may have any parameters, because no client signs the prefix of a listing.
  */
-function requireCovered({ method, key, query }: S3Request, covered: ReadonlySet<string>, authType: Signed["authType"]): void {
+function requireCovered(
+  { method, key, query }: S3Request,
+  covered: ReadonlySet<string>,
+  authType: VerifiedSignature["authType"],
+): void {
   const isRead = method === "GET" || method === "HEAD";
   if (isRead && authType === "REST-HEADER") return;
   const isExtra = (name: string): boolean => isRead && key !== "" && !SUBRESOURCES.has(name) && !isHeaderInUrl(name);

@@ -13,7 +13,15 @@ import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
 import { type S3Request, uriDecoded, withHeadersOfUrl } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
-import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
+import {
+  checkSkew,
+  SESSION_TOKEN,
+  type Secret,
+  type Secrets,
+  secretOf,
+  type VerifiedSignature,
+  wrongSignature,
+} from "./secrets.ts";
 import { isSignedWithV2, verifySignatureV2 } from "./signature-v2.ts";
 
 export const ALGORITHM = "AWS4-HMAC-SHA256";
@@ -58,7 +66,12 @@ class NotValidYet extends S3Error {
  * Like `verifySignature`, at the signing time (P59). A request may also be dated by the cluster time or by this machine's own
  * clock, because either may be the right one. A link that has expired by the signing time gets no such second chance.
  */
-export function verifySignatureNow(request: S3Request, secrets: Secrets, clock: Clock, stsBody?: string): Signed | undefined {
+export function verifySignatureNow(
+  request: S3Request,
+  secrets: Secrets,
+  clock: Clock,
+  stsBody?: string,
+): VerifiedSignature | undefined {
   let firstError: unknown;
   for (const nowMs of [signingTimeMs(clock), clock.wallMs(), systemTimeMs(clock)]) {
     try {
@@ -80,7 +93,12 @@ function isMisdated(error: unknown): boolean {
  * `stsBody`: the body of a request to STS, whose clients sign its hash without sending that.
  * @throws S3Error if the signature is wrong, malformed or expired
  */
-export function verifySignature(request: S3Request, secrets: Secrets, nowMs: number, stsBody?: string): Signed | undefined {
+export function verifySignature(
+  request: S3Request,
+  secrets: Secrets,
+  nowMs: number,
+  stsBody?: string,
+): VerifiedSignature | undefined {
   const { headers, query } = request;
   const isPresigned = query.has("X-Amz-Signature") || query.has("X-Amz-Algorithm");
   if ((isPresigned || query.has("AWSAccessKeyId")) && headers.has("authorization")) {

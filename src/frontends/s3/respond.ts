@@ -6,7 +6,7 @@ import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
 import { withUsualSpelling } from "../s3-protocol/header-spelling.ts";
-import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
+import type { Answer, Gateway, IncomingRequest } from "./gateway/gateway.ts";
 import { newRecord, type RequestRecord } from "./log/request-record.ts";
 import { requestMemory } from "./request-memory.ts";
 import type { RequestMeter } from "./request-meter.ts";
@@ -88,7 +88,7 @@ export async function respond(
   } else await send(response, socket, answer);
 }
 
-function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVersion"> {
+function peerOf({ socket }: IncomingMessage): Pick<IncomingRequest, "address" | "tlsVersion"> {
   const protocol: unknown = "getProtocol" in socket && typeof socket.getProtocol === "function" && socket.getProtocol();
   return {
     address: socket.remoteAddress ?? "",

@@ -2,7 +2,7 @@
 import { ExtData } from "@msgpack/msgpack";
 import * as v from "valibot";
 import { parseJson } from "../../core/base/json.ts";
-import type { SettingName } from "../../frontends/s3/import/source.ts";
+import type { SettingName } from "../../frontends/s3-client/source.ts";
 import { parseXml, type XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import { keptEncryption, keptRules, type ServiceSettings, type Services } from "./bucket-services.ts";
 import type { OnObstacle } from "./findings.ts";

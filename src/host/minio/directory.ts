@@ -7,10 +7,10 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { readSmallFile } from "../local/small-file.ts";
-import { SYSTEM } from "./move-record.ts";
+import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { RUN_AS_OWNER } from "./unreadable.ts";
-import { type Found, walk, XL_META } from "./walk.ts";
+import { type FoundPath, walk, XL_META } from "./walk.ts";
 
 export const IAM = `${SYSTEM}/config/iam`;
 export const SERVER_CONFIG = `${SYSTEM}/config/config.json`;
@@ -54,7 +54,7 @@ export function bucketRecordPath(bucket: string): string {
 }
 
 /** As `walk`, but a missing directory has no objects. */
-export function walkIfThere(root: string, path: string): Iterable<Found> {
+export function walkIfThere(root: string, path: string): Iterable<FoundPath> {
   return statOf(join(root, path)) === undefined ? [] : walk(root, path);
 }
 

@@ -7,7 +7,7 @@ import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { openPieces } from "../../frontends/s3/admin/sealed-body.ts";
 import { hasObject, SERVER_CONFIG } from "./directory.ts";
-import { SYSTEM } from "./move-record.ts";
+import { SYSTEM } from "./migration-record.ts";
 import { readObject, recordIn } from "./stored-object.ts";
 import { reasonOf, unsupported } from "./unreadable.ts";
 

@@ -9,7 +9,7 @@ import { asLocalFailure, isMissing, systemCodeOf } from "../local/local-failure.
 import { isLocalName } from "../local/local-tree.ts";
 import { bucketsIn, hasObject, hasRunSince, isModifiedSince } from "./directory.ts";
 import { type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
-import { type DoneRecord, SYSTEM } from "./move-record.ts";
+import { type DoneRecord, SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { isCopyIntact, isFetched, leftOutPaths } from "./read-back.ts";
 import { requireMinioStopped } from "./running.ts";
@@ -29,7 +29,7 @@ export interface RemoveParts {
   readonly pace: Pace;
 }
 
-export interface Removed {
+export interface RemovalCounts {
   readonly deletedObjects: number;
   /** Objects that were left out, that are new or changed, or whose copy is missing or damaged. */
   readonly keptObjects: number;
@@ -45,7 +45,7 @@ export interface Removed {
  * An interrupted removal can be repeated.
  * @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE, WRONG_STATE: MinIO is running; errors of the cluster
  */
-export async function removeCopied(parts: RemoveParts): Promise<Removed> {
+export async function removeCopied(parts: RemoveParts): Promise<RemovalCounts> {
   const { root, inventory, record, client, pace } = parts;
   assert(record.cluster === client.map.clusterId, "MinIO's files are compared only with the cluster that has their copy");
   requireMinioStopped(root);

@@ -1,8 +1,8 @@
 /** A bucket of a MinIO directory as the source of an import. It has only the objects that have passed the check. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
-import type { RemoteObject } from "../../frontends/s3/import/listing.ts";
-import type { OpenedObject, SettingName, SourceBucket } from "../../frontends/s3/import/source.ts";
+import type { RemoteObject } from "../../frontends/s3-client/listing.ts";
+import type { OpenedObject, SettingName, SourceBucket } from "../../frontends/s3-client/source.ts";
 import { TAGGING } from "../../frontends/s3-protocol/attributes.ts";
 import type { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import type { BucketRecord } from "./bucket-record.ts";

@@ -18,7 +18,7 @@ import { bucketRecordPath, bucketsIn, Fingerprint, hasObject, lastRunMs, SERVER_
 import { decryptedRecord } from "./encrypted-record.ts";
 import { type OnObstacle, settingObstacle } from "./findings.ts";
 import { InventoryWriter, type Item, itemOf, type Range, readInventory } from "./inventory.ts";
-import { SYSTEM } from "./move-record.ts";
+import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
 import { checkServerConfig } from "./server-config.ts";

@@ -11,7 +11,7 @@ import type { OnObstacle } from "./findings.ts";
 import { shaped } from "./message-pack.ts";
 import { jsonIn } from "./server-config.ts";
 import { damaged, reasonOf, unsupported } from "./unreadable.ts";
-import type { Found } from "./walk.ts";
+import type { FoundPath } from "./walk.ts";
 
 /** Temporary credentials and their policies are not copied: programs get new ones when they expire. */
 const IGNORED = /^(format\.json$|sts\/|policydb\/sts-users\/)/;
@@ -38,7 +38,7 @@ export interface UsersSource {
 type Records = { readonly [Kind in keyof MinioRecords]: Map<string, v.InferOutput<(typeof MINIO_RECORDS)[Kind]>> };
 
 /** The records of users, groups, policies and service accounts. */
-export function userRecordsIn(root: string): readonly Found[] {
+export function userRecordsIn(root: string): readonly FoundPath[] {
   return [...walkIfThere(root, IAM)].filter(({ kind, path }) => kind !== "stray" && !IGNORED.test(path.slice(IAM.length + 1)));
 }
 

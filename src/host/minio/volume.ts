@@ -13,10 +13,10 @@ import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { bucketsIn, hasLostTimes, hasRunSince, lastRunMs, requireSingleDrive } from "./directory.ts";
 import { readInventory } from "./inventory.ts";
-import { type Ledger, Move, type MoveParts, type Target } from "./move.ts";
-import { CLUSTER_DIRECTORY, type DoneRecord, type MoveRecord, readMoveRecord, writeMoveRecord } from "./move-record.ts";
+import { type Ledger, Move, type MoveParts, type Target } from "./migration.ts";
+import { CLUSTER_DIRECTORY, type DoneRecord, type MoveRecord, readMoveRecord, writeMoveRecord } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
-import { type Removed, removeCopied } from "./remove.ts";
+import { type RemovalCounts, removeCopied } from "./remove.ts";
 import { requireMinioStopped } from "./running.ts";
 import type { Survey, SurveyedBucket } from "./survey.ts";
 import { RUN_AS_OWNER } from "./unreadable.ts";
@@ -167,7 +167,7 @@ export class MinioVolume {
   }
 
   /** @throws QdfsError WRONG_STATE; and as `removeCopied` */
-  async removeOriginals(client: Client, pace: Pace): Promise<Removed> {
+  async removeOriginals(client: Client, pace: Pace): Promise<RemovalCounts> {
     const record = this.#record;
     if (record.state !== "done" || record.cluster !== client.map.clusterId)
       throw new QdfsError("WRONG_STATE", `the cluster in ${this.clusterDir} is not the one into which MinIO's data was copied`);

@@ -11,7 +11,7 @@ const SLASH = "__XLDIR__";
 const OWN_FILE = /^(xl\.meta(\.bkp)?|part\.\d+)$/;
 
 /** `path` is relative to MinIO's directory. A stray file is one that MinIO has not written and does not serve. */
-export type Found =
+export type FoundPath =
   | { readonly kind: "object" | "stray"; readonly path: string }
   | { readonly kind: "unreadable"; readonly path: string; readonly why: string };
 
@@ -28,15 +28,15 @@ function withSlash(name: string): string {
  * Yields the objects in the order of their keys. Only the entries of the directories above the current one are in memory.
  * @throws QdfsError LOCAL_FILE: a permission is missing
  */
-export function* walk(root: string, path: string): Generator<Found> {
+export function* walk(root: string, path: string): Generator<FoundPath> {
   yield* below(root, path, (yield* look(root, path)).subdirectories);
 }
 
-function* below(root: string, parent: string, names: string[]): Generator<Found> {
+function* below(root: string, parent: string, names: string[]): Generator<FoundPath> {
   names.sort((a, b) => compareUtf8(withSlash(a), withSlash(b)));
   // What is below `a` must wait for `a.txt`, which sorts between `a` and `a/b`. The last entry is always due first.
   const waiting: { readonly name: string; readonly subdirectories: string[] }[] = [];
-  function* due(before?: string): Generator<Found> {
+  function* due(before?: string): Generator<FoundPath> {
     for (let last = waiting.at(-1); last !== undefined; last = waiting.at(-1)) {
       if (before !== undefined && compareUtf8(markerOf(withSlash(last.name)), before) >= 0) return;
       waiting.pop();
@@ -54,7 +54,7 @@ function* below(root: string, parent: string, names: string[]): Generator<Found>
 }
 
 /** Reads one directory, and yields what is neither an object nor a directory. */
-function* look(root: string, path: string): Generator<Found, { isObject: boolean; subdirectories: string[] }> {
+function* look(root: string, path: string): Generator<FoundPath, { isObject: boolean; subdirectories: string[] }> {
   const found = { isObject: false, subdirectories: [] as string[] };
   let entries: readonly Dirent[] = [];
   try {

@@ -45,7 +45,7 @@ export async function removedKeys(client: Client, { users, serviceAccounts }: Us
 }
 
 /** What a store has only because a provisioning file has declared it. */
-export interface Provisioned {
+export interface ProvisionedState {
   /** The buckets that have no other settings, apart from their policy. They may have objects. */
   readonly buckets: ReadonlyMap<string, { readonly hasPolicyOfFile: boolean }>;
   /** Whether this holds for all users, groups, policies and service accounts. */
@@ -54,7 +54,7 @@ export interface Provisioned {
   isAbsent(entry: Entry): boolean;
 }
 
-export async function readProvisioned(client: Client, runtime: Runtime): Promise<Provisioned> {
+export async function readProvisioned(client: Client, runtime: Runtime): Promise<ProvisionedState> {
   const record = (await provisionRegister(client).read())?.value;
   if (record === undefined) return { buckets: new Map(), hasAllUsers: false, isAbsent: () => false };
   const isDeclared = (entry: Entry): boolean =>

@@ -1,7 +1,7 @@
 /** What a server that runs as a child process and its parent tell each other. */
 
 /** The line that a server prints when it is ready. */
-export interface Ready {
+export interface ReadyLine {
   readonly event: "ready";
   readonly role: "supernode" | "datanode";
   readonly id: string;

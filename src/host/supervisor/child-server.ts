@@ -10,7 +10,7 @@ import { parseAddress } from "../../core/base/units.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
 import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
-import { PARENT_ENV, type ParentKind, type Ready } from "./child-protocol.ts";
+import { PARENT_ENV, type ParentKind, type ReadyLine } from "./child-protocol.ts";
 import { ENGINE_ENV, programArguments, threadPoolEnv } from "./own-program.ts";
 import { settlesWithin } from "./time-limit.ts";
 
@@ -50,8 +50,8 @@ export class ChildServer {
   #failure: QdfsError | undefined;
   #process: Child | undefined;
   #ended: Promise<void> = Promise.resolve();
-  #ready: Ready | undefined;
-  #serving: Ready | undefined;
+  #ready: ReadyLine | undefined;
+  #serving: ReadyLine | undefined;
   #stopping = false;
 
   constructor(options: ChildOptions) {
@@ -63,7 +63,7 @@ export class ChildServer {
   }
 
   /** The latest ready line. */
-  get ready(): Ready | undefined {
+  get ready(): ReadyLine | undefined {
     return this.#ready;
   }
 
@@ -72,7 +72,7 @@ export class ChildServer {
   }
 
   /** The ready line of the current process; undefined while it does not serve. */
-  get serving(): Ready | undefined {
+  get serving(): ReadyLine | undefined {
     return this.#serving;
   }
 
@@ -95,13 +95,13 @@ export class ChildServer {
    * Starts the server and waits for its ready line.
    * @throws QdfsError why the server ended
    */
-  async start(): Promise<Ready> {
+  async start(): Promise<ReadyLine> {
     this.#stopping = false;
     const { role, args: usual, firstArgs = [], laterArgs = [] } = this.#options;
     const flags = [...usual, ...(this.#ready === undefined ? firstArgs : laterArgs)];
     const self = [process.execPath, ...programArguments(), role, ...this.#ports(), ...flags, "--json"];
     const { command = [], parent, supernode, say, onDeath } = this.#options;
-    const readyLine = Promise.withResolvers<Ready>();
+    const readyLine = Promise.withResolvers<ReadyLine>();
     let failure: QdfsError | undefined;
     const child = new Child([...command, ...self], {
       endsWithInput: true,
@@ -173,6 +173,6 @@ function portOf(address: string): string {
   return String(parseAddress(address).port);
 }
 
-function isReady(value: unknown): value is Ready {
+function isReady(value: unknown): value is ReadyLine {
   return typeof value === "object" && value !== null && "event" in value && value.event === "ready";
 }

@@ -6,7 +6,7 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { asFailure, worseOf } from "../../core/base/failure.ts";
 import { formatDuration } from "../../core/base/units.ts";
-import type { Ready } from "./child-protocol.ts";
+import type { ReadyLine } from "./child-protocol.ts";
 import { ChildServer } from "./child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 
@@ -30,7 +30,7 @@ export interface DiskServersOptions {
   /** The addresses or token with which the DataNodes join the cluster. */
   readonly supernode?: string | undefined;
   /** Called whenever a DataNode serves, for the first time or again. */
-  readonly onReady: (ready: Ready) => void;
+  readonly onReady: (ready: ReadyLine) => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;
 }

@@ -10,7 +10,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../core/limits.ts";
 import { NodeState, SecurityMode } from "../../core/wire/messages.ts";
-import type { Ready } from "./child-protocol.ts";
+import type { ReadyLine } from "./child-protocol.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
 import { formerPort } from "./former-port.ts";
@@ -33,7 +33,7 @@ function lostSuperNode(dataDir: string, member: string): QdfsError {
 }
 
 /** The cluster's addresses, or its administrator's token if it is secure. A stored token is unused if security is off again. */
-async function addressOf(supernodes: readonly Ready[], keyFiles: KeyFiles | undefined): Promise<string> {
+async function addressOf(supernodes: readonly ReadyLine[], keyFiles: KeyFiles | undefined): Promise<string> {
   const { readAdminToken, writeAdminToken } = await import("../../adapters/storage/files/server-keys.ts");
   const { keyOf } = await import("../../adapters/storage/data-dir.ts");
   const addresses = supernodes.map(({ grpc }) => grpc);
@@ -71,7 +71,7 @@ export interface UpClusterOptions {
   /** Passed on to every SuperNode. */
   readonly superFlags: readonly string[];
   /** Called when the first SuperNode serves for the first time. */
-  readonly onSuperNode?: (ready: Ready) => void;
+  readonly onSuperNode?: (ready: ReadyLine) => void;
   /** Called if every server has exited because its directory is unusable, and none is restarted. */
   readonly onDataGone?: () => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
@@ -102,13 +102,13 @@ export class UpCluster {
    * @throws QdfsError the error of the first child that failed or was refused; CLUSTER_WAITING after CLUSTER_START_MS;
    * DATA_DIR_UNUSABLE: the SuperNode's directory is lost; as upSuperNodes
    */
-  async start(): Promise<readonly Ready[]> {
+  async start(): Promise<readonly ReadyLine[]> {
     const started = await Promise.race([this.#start(), this.#refusal.promise]);
     if (started instanceof QdfsError) throw started;
     return started;
   }
 
-  async #start(): Promise<readonly Ready[]> {
+  async #start(): Promise<readonly ReadyLine[]> {
     const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
     const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
@@ -190,7 +190,7 @@ export class UpCluster {
     return { ...disk, fault: "failed", error: first.failure.message };
   }
 
-  #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<Ready> {
+  #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<ReadyLine> {
     const { nodes, superFlags } = this.#options;
     const name = directory === SUPER ? "supernode" : directory;
     const child = this.#child("supernode", name, port, directory, ["--expect", String(nodes), ...superFlags], { firstArgs });
@@ -216,7 +216,7 @@ export class UpCluster {
   }
 
   /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */
-  async #joining({ join: token, grpc }: Ready, hasNewcomers: boolean): Promise<Record<"newcomers" | "members", string>> {
+  async #joining({ join: token, grpc }: ReadyLine, hasNewcomers: boolean): Promise<Record<"newcomers" | "members", string>> {
     const becomesSecure = this.#options.superFlags.includes("--secure");
     if (token !== undefined) return { newcomers: token, members: token };
     if (tokenIn([this.#address]) === undefined || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };

@@ -15,11 +15,11 @@ import { author } from "../local/author.ts";
 import { SYNC_REPLACES } from "../local/local-failure.ts";
 import { type FileAttributes, uploadOptions } from "../local/local-source.ts";
 import { collision, refuseBelowFile } from "./collisions.ts";
-import type { Ignored } from "./ignored.ts";
+import type { IgnoreFilter } from "./ignored.ts";
 import { largeFile } from "./large-file.ts";
 import { OrderedLookups } from "./ordered-lookups.ts";
 import { carried, headerChanges, type Properties, updateFor } from "./properties.ts";
-import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
+import type { Obstacle, OnFailure, ReadItem, TreeItem, TreeSide } from "./side.ts";
 import { getRow, putRow } from "./transfer-rows.ts";
 
 interface PastTime {
@@ -32,7 +32,7 @@ interface PastTime {
 
 export interface ClusterSideOptions {
   /** By default, nothing is ignored. */
-  readonly ignored?: Ignored;
+  readonly ignored?: IgnoreFilter;
   readonly get?: GetOptions;
   readonly put?: PutOptions;
   /** Read everything as it was at this time. */
@@ -182,7 +182,7 @@ export class ClusterSide implements TreeSide {
     return { name, kind, location, sizeBytes, modifiedAtMs, version, checksum };
   }
 
-  async read<Result>({ location, kind, version: found }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
+  async read<Result>({ location, kind, version: found }: TreeItem, work: (read: ReadItem) => Promise<Result>): Promise<Result> {
     const version = this.#options.moment === undefined ? 0 : found;
     if (kind === "directory") {
       const attributes = location === ROOT ? undefined : await this.#current(markerOf(location), version);
@@ -204,7 +204,7 @@ export class ClusterSide implements TreeSide {
     return (await ifFound(this.#client.get(register, { ...this.#options.get, version })))?.version;
   }
 
-  async write({ name, kind }: TreeItem, { attributes, properties, content }: Read): Promise<object | undefined> {
+  async write({ name, kind }: TreeItem, { attributes, properties, content }: ReadItem): Promise<object | undefined> {
     const path = this.locationOf(name);
     const copied = properties && carried(properties);
     const options = {

@@ -4,10 +4,10 @@
  */
 import { posix } from "node:path";
 import { quoted } from "../../core/base/shell.ts";
-import { type Ignored, ignoredBy } from "./ignored.ts";
+import { type IgnoreFilter, ignoredBy } from "./ignored.ts";
 
 type Flag = "--exclude" | "--include";
-type Item = Parameters<Ignored>[0];
+type Item = Parameters<IgnoreFilter>[0];
 
 export interface Filters {
   readonly exclude: readonly string[];

@@ -16,7 +16,7 @@ interface Found {
   readonly names: string[];
 }
 
-export class Irregular {
+export class IrregularFiles {
   readonly #found = new Map<string, Found>([[HARD_LINK, { count: 0, names: [] }]]);
   readonly #inodes = new Set<string>();
 

@@ -16,20 +16,20 @@ import {
 import { attributesAt, type FileAttributes, joined, withLocalFile } from "../local/local-source.ts";
 import { restoreAttributes, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
 import { directoriesUpTo, isLocalName, LocalTree, locationBelow } from "../local/local-tree.ts";
-import type { Ignored } from "./ignored.ts";
-import { Irregular } from "./irregular.ts";
+import type { IgnoreFilter } from "./ignored.ts";
+import { IrregularFiles } from "./irregular.ts";
 import { type ClaimOptions, NameClaims } from "./name-claims.ts";
-import { keyOf, type Obstacle, type OnFailure, type Read, type TreeItem, type TreeSide } from "./side.ts";
-import { itemAt, type Named, walk, walkNamed } from "./walk.ts";
+import { keyOf, type Obstacle, type OnFailure, type ReadItem, type TreeItem, type TreeSide } from "./side.ts";
+import { itemAt, type NamedLocations, walk, walkNamed } from "./walk.ts";
 
 export interface LocalSideOptions {
   /** By default, nothing is ignored. */
-  readonly ignored?: Ignored;
+  readonly ignored?: IgnoreFilter;
   readonly follow?: boolean;
   /** The temporary files that killed processes have left are items, too, so that `sync --delete` deletes them. */
   readonly withAbandoned?: boolean;
   /** If given, the tree consists of these items instead of the directory's contents. It is then read-only. */
-  readonly named?: Named;
+  readonly named?: NamedLocations;
   /** A write fails instead of replacing a file. */
   readonly keepsExisting?: boolean;
 }
@@ -44,7 +44,7 @@ export class LocalSide implements TreeSide {
   readonly #tree: LocalTree;
   readonly #aliases: Aliases;
   readonly #claims: NameClaims;
-  readonly #irregular = new Irregular();
+  readonly #irregular = new IrregularFiles();
   /** The last directory for which `#obstacleAbove` has found nothing, with a "/" at its end. */
   #unobstructed = "";
   /** The directory that `items` has listed. */
@@ -152,7 +152,7 @@ export class LocalSide implements TreeSide {
     }
   }
 
-  async read<Result>({ location, kind }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
+  async read<Result>({ location, kind }: TreeItem, work: (read: ReadItem) => Promise<Result>): Promise<Result> {
     if (kind === "file") return await withLocalFile(location, (attributes, content) => work({ attributes, content }));
     const content = kind === "link" ? await targetOf(location) : new Uint8Array();
     return await work({
@@ -161,7 +161,7 @@ export class LocalSide implements TreeSide {
     });
   }
 
-  async write({ name, kind }: TreeItem, { attributes, content, large }: Read): Promise<undefined> {
+  async write({ name, kind }: TreeItem, { attributes, content, large }: ReadItem): Promise<undefined> {
     this.#tree.unlockAbove(name);
     if (kind === "directory") {
       if (attributes !== undefined) await this.#tree.addDirectory(name, attributes);
@@ -170,7 +170,7 @@ export class LocalSide implements TreeSide {
     await this.#writeFile(name, kind, { attributes, content, large });
   }
 
-  async #writeFile(name: string, kind: TreeItem["kind"], { attributes, content, large }: Read): Promise<void> {
+  async #writeFile(name: string, kind: TreeItem["kind"], { attributes, content, large }: ReadItem): Promise<void> {
     if (attributes === undefined) throw localFailure(this.locationOf(name), "its size and time are unknown");
     const location = await this.#tree.prepare(name);
     const { keepsExisting } = this.#options;

@@ -67,7 +67,7 @@ export function headerChanges({ headers }: Properties): Properties["headers"] {
 }
 
 /** Collects the kinds of properties that copies lack, each with the first file that is an example of it. */
-export class Lacks {
+export class LackingProperties {
   readonly #examples = new Map<string, string>();
 
   compare(location: string, original: Properties, copy: Properties): void {

@@ -25,7 +25,7 @@ export interface TreeItem {
   readonly inode?: string;
 }
 
-export interface Read {
+export interface ReadItem {
   /** Undefined for a directory that only exists because something is in it. */
   readonly attributes: FileAttributes | undefined;
   /** Only a file in a cluster has them. */
@@ -76,9 +76,9 @@ export interface TreeSide {
   claim(name: string, options: ClaimOptions): Promise<void>;
   /** What must be deleted before the item can be written. Call it right after `find` for the same item. */
   obstacle(item: TreeItem): Obstacle | undefined;
-  read<Result>(item: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result>;
+  read<Result>(item: TreeItem, work: (read: ReadItem) => Promise<Result>): Promise<Result>;
   /** Atomically creates or replaces the item of this name. Resolves with the cluster's result, for the command's output. */
-  write(item: TreeItem, read: Read): Promise<object | undefined>;
+  write(item: TreeItem, read: ReadItem): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, attributes: FileAttributes): Promise<void>;
   /** Only in a cluster. Resolves with undefined if the file has been deleted since it was found. */

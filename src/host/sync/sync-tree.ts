@@ -16,7 +16,7 @@ import { extras } from "./extras.ts";
 import { withProgress } from "./large-file.ts";
 import { withLocalNames } from "./local-names.ts";
 import type { Progress } from "./progress.ts";
-import { carried, type Lacks, NO_PROPERTIES, type Properties, updateFor } from "./properties.ts";
+import { carried, type LackingProperties, NO_PROPERTIES, type Properties, updateFor } from "./properties.ts";
 import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
 
 /** Bytes of files in flight. Even with the buffers of one large upload, the process then stays under 200 MiB. */
@@ -39,7 +39,7 @@ export interface CopyTreeOptions {
   /** Only report what would be done. */
   readonly dryRun?: boolean;
   /** Collects what the copies lack. */
-  readonly lacks?: Lacks;
+  readonly lacks?: LackingProperties;
 }
 
 /** Receives what a copy between trees does. */
@@ -233,7 +233,7 @@ interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
   setProperties(existing: TreeItem, properties: Properties): Promise<unknown>;
 }
 
-function writerOf({ source, target }: Sides, progress: Progress, lacks: Lacks | undefined): TreeWriter {
+function writerOf({ source, target }: Sides, progress: Progress, lacks: LackingProperties | undefined): TreeWriter {
   return {
     copyDirectory: (item) => source.read(item, (read) => target.write(item, read)),
     copyFile: (item) =>

@@ -7,15 +7,15 @@ import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 import { attributesOf, isLocalDirectory, storedName } from "../local/local-source.ts";
 import { isAbandoned } from "../local/replace-file.ts";
-import type { Ignored } from "./ignored.ts";
-import type { Irregular } from "./irregular.ts";
+import type { IgnoreFilter } from "./ignored.ts";
+import type { IrregularFiles } from "./irregular.ts";
 import { keyOf, type OnFailure, type TreeItem } from "./side.ts";
 
 export interface WalkOptions {
   /** Follow symbolic links. */
   readonly follow: boolean;
-  readonly ignored: Ignored;
-  readonly irregular: Irregular;
+  readonly ignored: IgnoreFilter;
+  readonly irregular: IrregularFiles;
   /** Also yield the temporary files that killed processes have left. */
   readonly withAbandoned?: boolean | undefined;
   /** Gets the names of what is ignored or irregular. */
@@ -36,14 +36,14 @@ export async function* walk(directory: string, options: WalkOptions): AsyncItera
 }
 
 /** Files and directories that the user has named one by one. */
-export interface Named {
+export interface NamedLocations {
   readonly locations: readonly string[];
   /** Whether directories may be among them. */
   readonly recursive: boolean;
 }
 
 /** Like `walk`, but without a root: each named file or directory keeps its own name. */
-export async function* walkNamed({ locations, recursive }: Named, options: WalkOptions): AsyncIterable<TreeItem> {
+export async function* walkNamed({ locations, recursive }: NamedLocations, options: WalkOptions): AsyncIterable<TreeItem> {
   const found: TreeItem[] = [];
   for (const location of locations) {
     try {

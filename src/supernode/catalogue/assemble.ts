@@ -14,7 +14,7 @@ import { Housekeeping } from "./housekeeping.ts";
 import { Listing } from "./listing.ts";
 import { ListingWait } from "./listing-wait.ts";
 import { LogFollowers } from "./log-followers.ts";
-import { Watching } from "./watching.ts";
+import { WatchService } from "./watching.ts";
 
 export interface CatalogueParts {
   readonly runtime: Runtime;
@@ -42,7 +42,7 @@ export function assembleCatalogue(parts: CatalogueParts) {
   const garbage = () => map().nodes.flatMap(({ number }) => heartbeat(number)?.garbage ?? []);
   const listing = new Listing(store, catalogue, listingWait, map, freshness, garbage);
   const bookmarks = new Bookmarks({ runtime, control, others, freshness, listingWait });
-  const watching = new Watching({ runtime, catalogue, store, freshness, bookmarks });
+  const watching = new WatchService({ runtime, catalogue, store, freshness, bookmarks });
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
   const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard });
   const housekeeping = new Housekeeping({ runtime, workers, store, catalogue, settler, listingWait, followers, onMaintenance });

@@ -89,7 +89,7 @@ export class CatalogueSettler {
       const body = { read: { path: pending.path, want: Want.HEAD, version: 0 } };
       const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
       const held = answer?.held;
-      if (held) this.#catalogue.learn(pending.path, node, held.ballot, held.chosen, held.head);
+      if (held) this.#catalogue.recordHeld(pending.path, node, held);
       if (pending.headless !== candidate) return; // the head has arrived, or a newer ballot
     }
     await this.#settle(pending);
@@ -102,7 +102,7 @@ export class CatalogueSettler {
     const body = { settle: { path: pending.path, budgetMs: SETTLE_BUDGET_MS, anew: pending.tries > 0 } };
     const answer = await this.#nodes.call(node, configuration.number, body, SETTLE_BUDGET_MS + ANSWER_SLACK_MS);
     const settled = answer.settled;
-    if (settled) this.#catalogue.learn(pending.path, undefined, settled.ballot, true, settled.head);
+    if (settled) this.#catalogue.recordSettled(pending.path, settled);
   }
 
   #configuration(pending: PendingFile): Configuration {

@@ -15,12 +15,12 @@ import { isInternalName, isMultipart, isRegisterName } from "../../core/base/reg
 import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
-import { CHANGES_MAX, ERASED_KEPT_MAX, KIB } from "../../core/limits.ts";
+import { CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
-import type { CatalogueStore, CatalogueWrites, Heard, ListedFile } from "../../core/supernode-ports.ts";
+import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
-import { type Ballot, type ChangeBatch, type ClusterMap, Kind } from "../../core/wire/messages.ts";
+import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { Revisions } from "./revisions.ts";
@@ -28,9 +28,9 @@ import { Revisions } from "./revisions.ts";
 /** Pause between two commits of the catalogue while no listing waits. */
 const CATALOGUE_COMMIT_MS = 400;
 /** Changes of one DataNode that were read but not listed, about 300 bytes each. At this limit, reading its log pauses. */
-const PENDING_CHANGES_MAX = 32 * KIB;
+const PENDING_CHANGES_MAX = 32_768;
 /** Listed files whose ballot is cached, so that a late replica's report needs no look-up. About 200 bytes each. */
-const RECENT_LISTED_MAX = 32 * KIB;
+const RECENT_LISTED_MAX = 32_768;
 
 export class Catalogue {
   readonly revisions: Revisions;
@@ -49,7 +49,7 @@ export class Catalogue {
   /** Logs whose `resolved` is ahead of the stored cursor. */
   readonly #moved = new Set<FollowedLog>();
   /** What disks have reported about themselves since the last transaction. */
-  readonly #heard = new Map<string, Heard>();
+  readonly #heard = new Map<string, HeardCommits>();
   readonly #watchers = new Set<() => void>();
   #onWaiting: () => void = () => undefined;
   #committedMs: number;
@@ -157,10 +157,17 @@ export class Catalogue {
       this.#heard.set(diskId, { run, commits });
   }
 
-  /** Adds the result of a head read, or, if `node` is undefined, of a settle. @throws QdfsError like `commit` */
-  learn(path: Path, node: NodeNumber | undefined, ballot: Ballot, chosen: boolean, head: Uint8Array): void {
+  /** Records what one replica has answered to a read of its head. @throws QdfsError like `commit` */
+  recordHeld(path: Path, node: NodeNumber, { ballot, chosen, head }: Pick<Held, "ballot" | "chosen" | "head">): void {
     if (isAbsent(ballot)) return;
     this.#report(path, node, ballot, chosen, head);
+    this.commit();
+  }
+
+  /** Records the result of a settle, which is a chosen value. @throws QdfsError like `commit` */
+  recordSettled(path: Path, { ballot, head }: Pick<Held, "ballot" | "head">): void {
+    if (isAbsent(ballot)) return;
+    this.#report(path, undefined, ballot, true, head);
     this.commit();
   }
 

@@ -21,7 +21,7 @@ const FOLLOW_PAUSE_MS = 80;
 /** Error codes which mean that no server, or the wrong server, answers at the DataNode's address. */
 const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILENT", "WRONG_CLUSTER", "ACCESS_DENIED"]);
 
-export interface Unreached {
+export interface UnreachedLog {
   readonly sinceMs: number;
   readonly why: string;
 }
@@ -55,7 +55,7 @@ export class LogFollower {
   /** Set if the node follows another SuperNode that has not replaced this one (generation-guard.ts), as text. */
   elsewhere = "";
   /** Since when requests fail although the node is up (monotonic), and why the last one did. */
-  unreached: Unreached | undefined;
+  unreached: UnreachedLog | undefined;
   readonly #pauses: Pauses;
   /** When the node last answered, monotonic. Negative infinity if a later request did not reach it. */
   #answeredMs: number;

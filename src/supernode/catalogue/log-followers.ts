@@ -6,7 +6,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { ListingWait } from "./listing-wait.ts";
-import { LogFollower, type NodeReachability, type Unreached } from "./log-follower.ts";
+import { LogFollower, type NodeReachability, type UnreachedLog } from "./log-follower.ts";
 
 export interface LogFollowersParts {
   readonly runtime: Runtime;
@@ -72,7 +72,7 @@ export class LogFollowers {
     return this.#followers.get(number)?.elsewhere ?? "";
   }
 
-  unreached(number: NodeNumber): Unreached | undefined {
+  unreached(number: NodeNumber): UnreachedLog | undefined {
     return this.#followers.get(number)?.unreached;
   }
 

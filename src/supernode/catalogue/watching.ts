@@ -50,7 +50,7 @@ const REBUILT =
   "the SuperNode has made a new list of all files. All versions that are kept follow again, but deletions may be missing";
 const ERASED = "some files that were deleted since then are not in the trash any more. Their deletions are missing";
 
-export interface WatchingParts {
+export interface WatchServiceParts {
   readonly runtime: Runtime;
   readonly catalogue: Pick<Catalogue, "watch">;
   readonly store: CatalogueStore;
@@ -58,8 +58,8 @@ export interface WatchingParts {
   readonly bookmarks: Pick<Bookmarks, "isAlone" | "atEnd" | "mayContinue">;
 }
 
-export class Watching {
-  readonly #parts: WatchingParts;
+export class WatchService {
+  readonly #parts: WatchServiceParts;
   readonly #runtime: Runtime;
   readonly #store: CatalogueStore;
   readonly #pageMax: number;
@@ -69,7 +69,7 @@ export class Watching {
   #page: Page | undefined;
   #isOver = false;
 
-  constructor(parts: WatchingParts, pageMax = PAGE_MAX) {
+  constructor(parts: WatchServiceParts, pageMax = PAGE_MAX) {
     this.#parts = parts;
     this.#runtime = parts.runtime;
     this.#store = parts.store;

@@ -18,7 +18,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
 import { isReplica } from "../../core/cluster/map/map.ts";
-import { renumbered } from "../../core/cluster/map/moves.ts";
+import { renumbered } from "../../core/cluster/map/rebalance-plan.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { barrierNeed, readNeed } from "../../core/register/quorum.ts";
 import type { ClusterMap, Configuration, Node } from "../../core/wire/messages.ts";

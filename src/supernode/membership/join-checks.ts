@@ -10,7 +10,7 @@ import { accountsIn, isOpen } from "../../core/cluster/accounts.ts";
 import { formatDiskRefusal, heardOf, validateLineage } from "../../core/cluster/map/lineage.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { SessionDialer } from "../../core/ports.ts";
-import type { CatalogueStore, Heard } from "../../core/supernode-ports.ts";
+import type { CatalogueStore, HeardCommits } from "../../core/supernode-ports.ts";
 import type { HeardDisk, Run } from "../../core/wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../core/wire/messages.ts";
 import type { Membership } from "./membership.ts";
@@ -93,7 +93,7 @@ function requireLineage(
   map: ClusterMap,
   member: Node,
   incarnations: readonly Run[],
-  allHeard: readonly (Heard | undefined)[],
+  allHeard: readonly (HeardCommits | undefined)[],
 ): void {
   if (incarnations.length === 0) return; // a program version that does not report incarnations
   for (const heard of allHeard) {
@@ -103,7 +103,7 @@ function requireLineage(
 }
 
 /** In a secure cluster, believes only what the disk's own DataNode has signed, because other nodes may be compromised. */
-function believed(map: ClusterMap, heard: HeardDisk): Heard | undefined {
+function believed(map: ClusterMap, heard: HeardDisk): HeardCommits | undefined {
   if (isOpen(map)) return heard;
   const key = accountsIn(map).find(({ name }) => name === nodeName(heard.node))?.key;
   const count = key && countIn(heard.signed, (text, signature) => isSigned(text, signature, key));

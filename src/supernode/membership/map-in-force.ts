@@ -23,7 +23,7 @@ import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 
 /** What a change has decided: the next map, or the same one, and whatever else its caller wants to know. */
-export interface Decided {
+export interface MapDecision {
   readonly map: ClusterMap;
 }
 
@@ -97,7 +97,7 @@ export class MapInForce {
    * @throws QdfsError like `decide`; STORAGE_FULL, DATA_DIR_UNUSABLE, SHUTTING_DOWN: nothing has changed; SUPERSEDED: the next
    * leader may complete the change
    */
-  change<T extends Decided>(decide: (newest: ClusterMap) => T): Promise<T> {
+  change<T extends MapDecision>(decide: (newest: ClusterMap) => T): Promise<T> {
     return new Promise((resolve, fail) => {
       this.#waiting.push({
         decide: (newest) => {

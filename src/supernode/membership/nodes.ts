@@ -104,10 +104,10 @@ export class DialedNodes implements Nodes {
     const map = this.map();
     const { generation, version } = map;
     const body = { map: { generation, version, map: mapCodec.encode(map) } };
-    const told = async (number: NodeNumber): Promise<void> => {
+    const sendMap = async (number: NodeNumber): Promise<void> => {
       await this.callStarting(number, body, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
     };
-    await Promise.all(numbers.map(told));
+    await Promise.all(numbers.map(sendMap));
   }
 
   #session(number: NodeNumber): Session {

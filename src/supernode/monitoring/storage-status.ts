@@ -11,14 +11,14 @@ import { NodeState } from "../../core/wire/messages.ts";
 const REASONS_MAX = 10;
 
 /** A node's last heartbeat, and when it came (monotonic). */
-export type Heard = (
+export type HeartbeatLookup = (
   node: NodeNumber,
 ) => { readonly heartbeat: HeartbeatRequest | undefined; readonly heardMs: number } | undefined;
 
 type Count = { [Field in keyof StorageReport]-?: StorageReport[Field] extends number ? Field : never }[keyof StorageReport];
 
 /** Sums up the DataNodes' storage reports. Returns undefined if erasure coding is off and no DataNode has stripes or shards. */
-export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): StorageStatus | undefined {
+export function storageStatus(map: ClusterMap, heard: HeartbeatLookup, nowMs: number): StorageStatus | undefined {
   const reportOf = ({ number }: Node): StorageReport | undefined => heard(number)?.heartbeat?.storage ?? undefined;
   const present = map.nodes.filter((node) => !isGone(node));
   if (!map.storage && !present.some(reportOf)) return undefined;

@@ -39,12 +39,12 @@ import type { Workers } from "../../core/workers/workers.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LiveStorage } from "./live-storage.ts";
-import { typicalMs } from "./move-rates.ts";
+import { typicalMs } from "./rebalance-rates.ts";
 
 /** How often the SuperNode checks which DataNodes to replace, and which dead ones hold nothing any more. */
 const LEAVING_LOOK_MS = 1_000;
 
-export interface LeavingParts {
+export interface LeavingNodesParts {
   readonly runtime: Runtime;
   readonly workers: Workers;
   readonly maps: MapInForce;
@@ -58,11 +58,11 @@ export interface LeavingParts {
   readonly replaceAfterMs?: number | null | undefined;
 }
 
-export class Leaving {
-  readonly #parts: LeavingParts;
+export class LeavingNodes {
+  readonly #parts: LeavingNodesParts;
   readonly #worker: Worker;
 
-  constructor(parts: LeavingParts) {
+  constructor(parts: LeavingNodesParts) {
     this.#parts = parts;
     this.#worker = parts.workers.add({
       name: "node-replacement",

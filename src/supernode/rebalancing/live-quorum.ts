@@ -12,8 +12,8 @@
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { requireCodeFits } from "../../core/cluster/capacity/storage-plan.ts";
-import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/moves.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/rebalance-plan.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
 import type { QuorumSize } from "../../core/cluster/quorum/adaptive-quorum.ts";
@@ -25,7 +25,7 @@ import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../core
 import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../core/wire/messages.ts";
 import { type ClusterMap, NodeState, type Policy } from "../../core/wire/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
-import { typicalMs } from "./move-rates.ts";
+import { typicalMs } from "./rebalance-rates.ts";
 
 /** An automatic quorum change is rolled back if it makes no progress for this long. */
 const QUORUM_CHANGE_TIMEOUT_MS = 30_000;

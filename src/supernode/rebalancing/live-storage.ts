@@ -26,7 +26,7 @@ import { NodeState } from "../../core/wire/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
-import { copyBytesOf, type Heard, storageStatus } from "../monitoring/storage-status.ts";
+import { copyBytesOf, type HeartbeatLookup, storageStatus } from "../monitoring/storage-status.ts";
 
 /** How often the reports are summed up for events. */
 const EVENTS_LOOK_MS = 1_000;
@@ -39,7 +39,7 @@ export interface LiveStorageParts {
   readonly events: EventLog;
   /** Totals by partition. */
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
-  readonly heard: Heard;
+  readonly heard: HeartbeatLookup;
   readonly tellAll: () => Promise<void>;
 }
 

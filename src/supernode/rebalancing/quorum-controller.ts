@@ -45,7 +45,7 @@ export const ADAPTIVE_MOVES_RESERVED = 4;
 const HOUR_MS = 3_600_000;
 
 /** The controller's view of the cluster. */
-export interface Watched {
+export interface WatchedCluster {
   map(): ClusterMap;
   /** The latest heartbeat of a node; undefined: none yet. */
   heartbeat(number: NodeNumber): HeartbeatRequest | undefined;
@@ -68,7 +68,7 @@ interface Wish {
 
 export class QuorumController {
   readonly #runtime: Runtime;
-  readonly #watched: Watched;
+  readonly #watched: WatchedCluster;
   readonly #changer: QuorumChanger;
   readonly #calmMs: number;
   readonly #dwellMs: number;
@@ -90,7 +90,7 @@ export class QuorumController {
   #failed = 0;
   readonly #worker: Worker;
 
-  constructor(workers: Workers, watched: Watched, changer: QuorumChanger, { calmMs, dwellMs }: AdaptivePace = {}) {
+  constructor(workers: Workers, watched: WatchedCluster, changer: QuorumChanger, { calmMs, dwellMs }: AdaptivePace = {}) {
     this.#calmMs = calmMs ?? ADAPTIVE_CALM_MS;
     this.#dwellMs = dwellMs ?? ADAPTIVE_DWELL_MS;
     this.#worker = workers.add({

@@ -1,5 +1,5 @@
 /**
- * Moves partitions to where they belong (moves.ts), one configuration after the other (P16): first joint, then, when
+ * Moves partitions to where they belong (rebalance-plan.ts), one configuration after the other (P16): first joint, then, when
  * everything is copied, the new set alone. The SuperNode gives orders, and DataNodes carry them out
  * (datanode/migration/partition-migration.ts). Only the map has to be stored: a partition is joint or not. Everything
  * else can be asked again after a restart. A change that is no longer wanted is taken back.
@@ -7,8 +7,8 @@
  * * Making a configuration joint is always safe: each of its quorums includes a quorum of the old set, and so meets
  *   whatever was chosen before.
  * * Ending it is safe once a replica reports that W of the new replicas have everything. This stays true for ever.
- * * Taking it back, or redirecting it to other replicas, is always safe (moves.ts). This happens if the change is no longer
- *   wanted, or if one of its replicas is lost.
+ * * Taking it back, or redirecting it to other replicas, is always safe (rebalance-plan.ts). This happens if the change is no
+ *   longer wanted, or if one of its replicas is lost.
  *
  * For this, the SuperNode need not know who has adopted which configuration: the scan takes care of its own barrier.
  */
@@ -20,6 +20,7 @@ import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { formatHeadroom, MOVE_HEADROOM } from "../../core/cluster/capacity/headroom.ts";
 import { configurationOf, isReplica, replicasOf } from "../../core/cluster/map/map.ts";
+import { mustCopy } from "../../core/cluster/map/must-copy.ts";
 import {
   begun,
   finished,
@@ -29,8 +30,7 @@ import {
   type Redirect,
   redirectsOf,
   takenBack,
-} from "../../core/cluster/map/moves.ts";
-import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+} from "../../core/cluster/map/rebalance-plan.ts";
 import { deadOf, isGone, placeable } from "../../core/cluster/map/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../core/cluster/map/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../core/limits.ts";
@@ -42,8 +42,8 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
-import { type LastHeartbeat, MoveBudget } from "./move-budget.ts";
-import { slowdownOf } from "./move-rates.ts";
+import { type LastHeartbeat, MoveBudget } from "./rebalance-budget.ts";
+import { slowdownOf } from "./rebalance-rates.ts";
 import { RemainingTime } from "./remaining-time.ts";
 
 /** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */

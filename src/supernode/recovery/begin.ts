@@ -32,7 +32,7 @@ import type { NewAddresses } from "../voting/new-addresses.ts";
 import { mapsAt, refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
 
-export interface Joining {
+export interface JoinSettings {
   /** HOST:PORT of SuperNodes that are already members of the cluster. */
   readonly addresses: readonly string[];
   /** The SuperNode number in this server's certificate; undefined if it has none. */
@@ -59,7 +59,7 @@ export interface BeginParts {
   /** Called before a restore, because the catalogue may list changes that the restored disks lack. The change logs rebuild it. */
   readonly dropCatalogue?: (() => void) | undefined;
   /** For an empty directory: how to become a member of an existing cluster. */
-  readonly join?: Joining | undefined;
+  readonly join?: JoinSettings | undefined;
   /** True if the other SuperNodes are permanently lost (P32). */
   readonly withoutOthers?: boolean | undefined;
   /** The identities of this SuperNode's disk and of this start. */

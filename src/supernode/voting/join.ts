@@ -29,7 +29,7 @@ export interface JoinOptions {
   readonly isOver?: () => boolean;
 }
 
-export interface Applying extends JoinOptions {
+export interface MemberApplication extends JoinOptions {
   readonly control: ControlDialer;
   /** The SuperNode that wants to join. If its number is 0, the leader assigns the next free one. */
   readonly member: Omit<SuperNodeMember, "format" | "storeLevel">;
@@ -39,7 +39,7 @@ export interface Applying extends JoinOptions {
 }
 
 /** @throws QdfsError like Members.join and askAnyMember; NOT_ALLOWED: an address is not that of a SuperNode that takes others */
-export async function joinMembers(applying: Applying): Promise<JoinSuperNodeReply> {
+export async function joinMembers(applying: MemberApplication): Promise<JoinSuperNodeReply> {
   const { control, dryRun = false } = applying;
   const member = { ...applying.member, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
   const request = { member, dryRun, retention: flagsOf(applying.retention ?? {}) };

@@ -114,7 +114,7 @@ export class Leadership implements Majority {
   }
 
   /** Resolves when all members that are up have the committed map, or after PROBE_MS. */
-  async told(): Promise<void> {
+  async untilMembersHaveMap(): Promise<void> {
     const { runtime, known, peers } = this.#parts;
     const { version } = known.map;
     const lacks = ({ number }: SuperNodeMember): boolean => peers.isUp(number) && this.#link(number).mapVersion < version;

@@ -45,7 +45,7 @@ import { Voter } from "./voter.ts";
  */
 const LEADER_STICKINESS_MS = SILENCE_MS - LEAD_MS / 2;
 
-export interface VotingParts {
+export interface VotingMemberParts {
   readonly runtime: Runtime;
   readonly control: ControlDialer;
   readonly store: MapStore;
@@ -66,8 +66,8 @@ export interface VotingParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-export class Voting {
-  readonly #parts: VotingParts;
+export class VotingMember {
+  readonly #parts: VotingMemberParts;
   readonly #voter: Voter;
   readonly #election: Election;
   readonly #line: LeaderLine;
@@ -81,7 +81,7 @@ export class Voting {
   #confirmed: Promise<unknown> = Promise.resolve();
   #stopped = false;
 
-  constructor(parts: VotingParts) {
+  constructor(parts: VotingMemberParts) {
     const { store, known, peers, control, onFatal } = parts;
     this.#parts = parts;
     this.#voter = new Voter(store, known, onFatal);

@@ -50,7 +50,7 @@ export interface Cluster<Through extends Client = Client> {
   victim?(): Promise<{ readonly node: StorageNode; readonly client: Client }>;
 }
 
-export interface Restartable {
+export interface RestartableStore {
   crashAndStart(): Promise<void>;
 }
 

@@ -5,12 +5,12 @@ import { syntaxOf } from "../../cli/help/help.ts";
 import type { Term } from "../../cli/help/layout.ts";
 import { TOPICS } from "../../cli/help/topics.ts";
 import { runnablesOf } from "../../cli/parsing/subcommands.ts";
-import type { Runnable, Verb } from "../../cli/parsing/verb.ts";
+import type { RunnableCommand, Verb } from "../../cli/parsing/verb.ts";
 import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
 
 interface Command {
   readonly verb: Verb;
-  readonly runnable: Runnable;
+  readonly runnable: RunnableCommand;
   readonly usage: string;
   readonly flags: readonly Term[];
 }

@@ -10,7 +10,7 @@ import { hasAny, hasContent, kindDrawer, type Mix, type OperationKind } from "./
 import type { Observer, Operation } from "./observer.ts";
 import type { BenchPlan } from "./plan.ts";
 import type { Share } from "./share.ts";
-import type { BenchTarget, Changed } from "./target.ts";
+import type { BenchTarget, ChangeReceipt } from "./target.ts";
 import type { Values } from "./values.ts";
 
 /** The path of a file. Each run has its own directory, so that runs do not interfere. The path is already normalised. */
@@ -146,7 +146,7 @@ export class Operations {
     }
   }
 
-  #send(path: Path, { precondition, of }: Change, bytes: Uint8Array | undefined): Promise<Changed> {
+  #send(path: Path, { precondition, of }: Change, bytes: Uint8Array | undefined): Promise<ChangeReceipt> {
     if (bytes !== undefined) return this.#target.put(path, bytes, precondition);
     return of === undefined ? this.#target.remove(path) : this.#target.restore(path, of);
   }

@@ -1,14 +1,13 @@
 /** The checked settings of one run. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount, parseSeconds } from "../../core/base/units.ts";
-import { KIB } from "../../core/limits.ts";
 import { isKeys, KEYS, type Keys } from "./keys.ts";
 import { isMixName, isSingle, MIXES, type Mix, parseOperations, SINGLES } from "./mix.ts";
 import { minBytesOf, parseSizes, type Sizes } from "./sizes.ts";
 import { VALUE_ID_BYTES } from "./values.ts";
 
 /** Operations in progress in one bench process. Below the session's limit, so that the bench never measures its own refusals. */
-const BENCH_IN_FLIGHT_MAX = 16 * KIB;
+const BENCH_IN_FLIGHT_MAX = 16_384;
 /** Files of a run. Their paths are held in memory, about 100 bytes each. */
 const BENCH_FILES_MAX = 10_000_000;
 /** Client processes of one run (`--procs`). Each takes about 60 MB and a connection to every node. */
@@ -105,7 +104,7 @@ export function planOf(flags: PlanFlags): BenchPlan {
     untilStable,
     sizes: sizesOf(flags),
     files: parseCount(flags.files ?? PLAN_DEFAULTS.files, "--files", 1, BENCH_FILES_MAX),
-    keys: keysOf(flags.keys ?? PLAN_DEFAULTS.keys),
+    keys: parseKeys(flags.keys ?? PLAN_DEFAULTS.keys),
     ratePerSec,
     cleanup: flags.cleanup === true,
     check: flags.check === true,
@@ -170,7 +169,7 @@ function warmUpOf(text: string): number {
   return warmUpMs;
 }
 
-function keysOf(text: string): Keys {
+function parseKeys(text: string): Keys {
   if (isKeys(text)) return text;
   throw bad(`--keys takes ${KEYS.join(", ")}, not ${JSON.stringify(text)}`);
 }

@@ -64,7 +64,7 @@ export interface BenchResult extends Origin {
   /** Present if the run was to end once the throughput was stable. */
   readonly stability?: Stability;
   /** What the last listings found, if there were any. */
-  readonly found?: Found;
+  readonly found?: FoundFiles;
   /**
    * Client processes that could not start, or ended early. Their counts are in the result, but the load was lower than requested.
    * Left out if there were none.
@@ -74,7 +74,7 @@ export interface BenchResult extends Origin {
   readonly check?: BenchCheck;
 }
 
-export interface Found {
+export interface FoundFiles {
   readonly files: number;
   /** The number of files that each DataNode should hold. For S3, the number that each endpoint listed. */
   readonly perNode: Readonly<Record<string, number>>;

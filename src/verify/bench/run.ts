@@ -16,7 +16,7 @@ import { needsFiles } from "./mix.ts";
 import type { Observer } from "./observer.ts";
 import { Operations, pathOf } from "./operations.ts";
 import type { BenchPlan } from "./plan.ts";
-import type { BenchResult, Found, Origin } from "./result.ts";
+import type { BenchResult, FoundFiles, Origin } from "./result.ts";
 import { type Interval, type SeriesRow, seriesRow } from "./series.ts";
 import { ALL } from "./share.ts";
 import { meanBytesOf } from "./sizes.ts";
@@ -197,7 +197,7 @@ class Run {
   }
 
   /** A listing only says what a DataNode should hold, so each is asked what it does hold. This is not measured. */
-  async #withHeld(found: Found): Promise<Found> {
+  async #withHeld(found: FoundFiles): Promise<FoundFiles> {
     if (this.#target.countHeld === undefined) return found;
     const heldPerNode: Record<string, number | null> = {};
     for (const node of this.#job.nodes) heldPerNode[node] = await this.#target.countHeld(node, () => this.#stopped());
@@ -288,7 +288,7 @@ function foundBy(ends: readonly LoadEnd[]): ReadonlyMap<string, number> {
   return found;
 }
 
-function foundByNode(found: ReadonlyMap<string, number>): Found {
+function foundByNode(found: ReadonlyMap<string, number>): FoundFiles {
   const perNode = [...found].filter(([node]) => node !== "");
   return {
     files: found.get("") ?? 0,

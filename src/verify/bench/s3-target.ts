@@ -1,11 +1,11 @@
 /** Runs the operations of the bench against an S3 service. Paths are keys, and the endpoints take turns as the nodes. */
 import { AssertionFailed, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { brokenListing, parseObjectsPage } from "../../frontends/s3/import/listing.ts";
+import { brokenListing, parseObjectsPage } from "../../frontends/s3-client/listing.ts";
 import type { Precondition } from "../check/history.ts";
 import { failureOfResponse, type RemoteService } from "../s3/remote-service.ts";
 import { documentOf, type S3Request, type S3Response, s3CodeOf } from "../s3/service.ts";
-import type { BenchTarget, Changed, Downloaded, S3Description } from "./target.ts";
+import type { BenchTarget, ChangeReceipt, DownloadReceipt, S3Description } from "./target.ts";
 
 /** A listing of the largest run has this many pages of 100 keys. */
 const PAGES_MAX = 100_000;
@@ -28,18 +28,18 @@ export class S3Target implements BenchTarget {
     return { s3: { endpoints, bucket }, nodes: endpoints, directory: prefix.slice(0, -1) };
   }
 
-  async put(key: Path, body: Uint8Array, precondition?: Precondition): Promise<Changed> {
+  async put(key: Path, body: Uint8Array, precondition?: Precondition): Promise<ChangeReceipt> {
     const headers = precondition && (await this.#conditionOf(key, precondition));
     const { node } = await this.#send({ method: "PUT", key, headers, body, unsignedPayload: this.#unsignedPayload });
     return { version: null, node };
   }
 
-  async remove(key: Path): Promise<Changed> {
+  async remove(key: Path): Promise<ChangeReceipt> {
     const { node } = await this.#send({ method: "DELETE", key });
     return { version: null, node };
   }
 
-  restore(): Promise<Changed> {
+  restore(): Promise<ChangeReceipt> {
     throw new AssertionFailed("a plan for S3 has no restores");
   }
 
@@ -48,7 +48,7 @@ export class S3Target implements BenchTarget {
     return { version: null, node, bytes: body };
   }
 
-  async download(key: Path): Promise<Downloaded> {
+  async download(key: Path): Promise<DownloadReceipt> {
     let sizeBytes = 0;
     const onDiscarded = (pieceBytes: number): void => {
       sizeBytes += pieceBytes;

@@ -7,27 +7,27 @@ import type { Path } from "../../core/base/ids.ts";
 import type { Precondition } from "../check/history.ts";
 
 /** The new version, and the node that coordinated the change. */
-export interface Changed {
+export interface ChangeReceipt {
   /** Null for S3, which has no version numbers. */
   readonly version: number | null;
   readonly node: string;
 }
 
-export interface Downloaded {
+export interface DownloadReceipt {
   readonly node: string;
   readonly sizeBytes: number;
 }
 
 export interface BenchTarget {
   /** Changes resolve when they are acknowledged. A refused one rejects with ALREADY_EXISTS, VERSION_DIFFERS or NOT_FOUND. */
-  put(path: Path, bytes: Uint8Array, precondition?: Precondition): Promise<Changed>;
-  remove(path: Path): Promise<Changed>;
+  put(path: Path, bytes: Uint8Array, precondition?: Precondition): Promise<ChangeReceipt>;
+  remove(path: Path): Promise<ChangeReceipt>;
   /** Makes an earlier version the current one. */
-  restore(path: Path, version: number): Promise<Changed>;
+  restore(path: Path, version: number): Promise<ChangeReceipt>;
   /** A strong read of the current version. `node` sent the bytes. */
   get(path: Path): Promise<{ readonly version: number | null; readonly node: string; readonly bytes: Uint8Array }>;
   /** Like `get`, but only counts the bytes, which costs the client less. It is used if nobody looks at the content. */
-  download?(path: Path): Promise<Downloaded>;
+  download?(path: Path): Promise<DownloadReceipt>;
   /** True if the bytes of a put may be overwritten once it has succeeded. The library may still be sending them to a replica. */
   readonly releasesContents?: boolean;
   /**

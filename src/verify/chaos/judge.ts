@@ -13,7 +13,7 @@ import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";
 import type { Violation } from "../check/verdict.ts";
-import type { Recorded, Round } from "./round.ts";
+import type { RecordedCall, Round } from "./round.ts";
 import type { ChaosClient, Workload } from "./workload.ts";
 
 /** The client number of these reads. No client of the workload has it. */
@@ -147,20 +147,20 @@ function formatViolation({ path, contradiction, operations }: Violation): string
   return [`${path}: ${contradiction}`, ...operations.map((operation) => `    ${operationLine(operation)}`)].join("\n");
 }
 
-function isOperation(recorded: Recorded): recorded is RecordedOperation {
+function isOperation(recorded: RecordedCall): recorded is RecordedOperation {
   return recorded.kind !== "ls";
 }
 
-function isListing(recorded: Recorded): recorded is RecordedListing {
+function isListing(recorded: RecordedCall): recorded is RecordedListing {
   return recorded.kind === "ls";
 }
 
-function isChange(recorded: Recorded): recorded is RecordedOperation {
+function isChange(recorded: RecordedCall): recorded is RecordedOperation {
   return recorded.kind === "put" || recorded.kind === "rm";
 }
 
 /** Values that were read although their puts were refused or certainly failed. */
-export function failedAndSeen(recorded: readonly Recorded[]): readonly string[] {
+export function failedAndSeen(recorded: readonly RecordedCall[]): readonly string[] {
   const failed = new Set<string>();
   for (const operation of recorded)
     if (operation.kind === "put" && operation.outcome === "fail" && operation.valueId !== null) failed.add(operation.valueId);
@@ -173,7 +173,7 @@ export function failedAndSeen(recorded: readonly Recorded[]): readonly string[] 
 
 /** Acknowledged changes of a file that are missing from its kept versions, although retention keeps that many. */
 export function lostPuts(
-  recorded: readonly Recorded[],
+  recorded: readonly RecordedCall[],
   path: Path,
   kept: readonly Pick<Version, "version">[],
   keepVersions: number,
@@ -192,7 +192,7 @@ export function lostPuts(
 }
 
 /** Changes with an unknown outcome whose effect was not seen. */
-function openChanges(recorded: readonly Recorded[], path: Path): readonly (string | null)[] {
+function openChanges(recorded: readonly RecordedCall[], path: Path): readonly (string | null)[] {
   const seen = new Set<string | null>();
   for (const operation of recorded) if (operation.kind === "get" && operation.path === path) seen.add(operation.valueId);
   return recorded.flatMap((operation) =>

@@ -23,19 +23,19 @@ export interface RecodingResult {
   readonly shardBytes: number;
 }
 
-export interface RecodingPorts {
+export interface RecodingSchedulePorts {
   readonly client: Pick<Client, "setStorage" | "status">;
   readonly runtime: Runtime;
   readonly say: (text: string) => void;
 }
 
-export class Recoding {
+export class RecodingSchedule {
   readonly #code: Code;
-  readonly #ports: RecodingPorts;
+  readonly #ports: RecodingSchedulePorts;
   #changes = 0;
   #shardBytes = 0;
 
-  constructor(code: Code, ports: RecodingPorts) {
+  constructor(code: Code, ports: RecodingSchedulePorts) {
     this.#code = code;
     this.#ports = ports;
   }

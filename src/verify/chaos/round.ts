@@ -5,13 +5,13 @@
 import type { Path } from "../../core/base/ids.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 
-export type Recorded = RecordedOperation | RecordedListing;
+export type RecordedCall = RecordedOperation | RecordedListing;
 
 export class Round {
   readonly number: number;
   readonly directory: Path;
   readonly paths: readonly Path[];
-  readonly recorded: Recorded[] = [];
+  readonly recorded: RecordedCall[] = [];
   /** The checksum of each content, by the id in its first bytes. */
   readonly #checksums = new Map<string, string>();
   readonly #latest = new Map<Path, number>();
@@ -31,7 +31,7 @@ export class Round {
     return this.#latest.get(path) ?? 0;
   }
 
-  record(recorded: Recorded): void {
+  record(recorded: RecordedCall): void {
     this.recorded.push(recorded);
     if (recorded.kind === "ls" || recorded.version === null) return;
     this.#latest.set(recorded.path, Math.max(this.latest(recorded.path), recorded.version));

@@ -17,8 +17,8 @@ import { badCopies, compareAll, whole } from "./final.ts";
 import { type CheckResult, Judge } from "./judge.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { ChaosPlan } from "./plan.ts";
-import { Recoding, type RecodingResult } from "./recoding.ts";
-import type { Recorded } from "./round.ts";
+import { type RecodingResult, RecodingSchedule } from "./recoding.ts";
+import type { RecordedCall } from "./round.ts";
 import { type S3LoadPorts, startS3Load } from "./s3-load.ts";
 import { Workload } from "./workload.ts";
 
@@ -57,7 +57,7 @@ export interface ChaosPorts {
   /** Returns a separate random sequence for each seed. */
   readonly seeded: (seed: number) => Random;
   /** Receives every finished operation. */
-  readonly keep: (recorded: Recorded) => void;
+  readonly keep: (recorded: RecordedCall) => void;
   /** Receives the reason for each failed operation, in words. */
   readonly failed: (text: string) => void;
   /** Adds a line to the timeline. */
@@ -88,7 +88,8 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   if (skipped.length === plan.faults.length)
     throw new QdfsError("BAD_USAGE", `none of these faults is possible here: ${skipped.join(", ")}`);
 
-  const recoding = plan.storage && new Recoding(plan.storage, { client, runtime: { ...runtime, random: random(5) }, say });
+  const recoding =
+    plan.storage && new RecodingSchedule(plan.storage, { client, runtime: { ...runtime, random: random(5) }, say });
   await recoding?.begin();
   const s3Load = ports.s3 && (await startS3Load(plan, ports.s3, { ...runtime, random: random(7) }));
   const directory = `/chaos/${runtime.random.hex(8)}`;

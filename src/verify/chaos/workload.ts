@@ -12,7 +12,7 @@ import { failedChange } from "../check/failure.ts";
 import type { Precondition, RecordedListing, RecordedOperation } from "../check/history.ts";
 import { ChaosCounts, type OperationKind } from "./chaos-counts.ts";
 import { Contents, type MediumContents, valueIdOf } from "./contents.ts";
-import { type Recorded, Round } from "./round.ts";
+import { type RecordedCall, Round } from "./round.ts";
 
 export type ChaosClient = Pick<
   Client,
@@ -46,7 +46,7 @@ export interface WorkloadPorts {
   readonly directory: Path;
   readonly medium?: MediumContents | undefined;
   /** Receives every finished operation. */
-  readonly keep: (recorded: Recorded) => void;
+  readonly keep: (recorded: RecordedCall) => void;
   /** Receives the reason for each failed operation, in words. */
   readonly failed: (text: string) => void;
 }
@@ -234,7 +234,7 @@ export class Workload {
     return { outcome, returnNs: outcome === "unknown" ? null : this.nowNs() };
   }
 
-  #record(round: Round, recorded: Recorded): void {
+  #record(round: Round, recorded: RecordedCall): void {
     round.record(recorded);
     this.#ports.keep(recorded);
   }

@@ -19,7 +19,7 @@ export class Claims {
   readonly #owed = new Map<number, number>();
   readonly #restores: boolean;
 
-  /** `required` are the completed changes and the observations, as in Unplaced. */
+  /** `required` are the completed changes and the observations, as in UnplacedOperations. */
   constructor(required: readonly RecordedOperation[], open: readonly RecordedOperation[]) {
     this.#restores = required.some(isRestore) || open.some(isRestore);
     let contradictory = false;

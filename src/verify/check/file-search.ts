@@ -15,7 +15,7 @@ import { Claims } from "./claims.ts";
 import type { RecordedOperation } from "./history.ts";
 import { agrees, answers, applyChange, ERASED, type FileState, NEVER_WRITTEN, roleOf, versionOf } from "./model.ts";
 import { OpenChanges } from "./open-changes.ts";
-import { Unplaced } from "./unplaced.ts";
+import { UnplacedOperations } from "./unplaced.ts";
 
 export interface SearchOptions {
   readonly keptVersions: number;
@@ -55,7 +55,7 @@ const REMEMBER_EVERY = 8;
 
 class FileSearch {
   readonly #options: SearchOptions;
-  readonly #unplaced: Unplaced;
+  readonly #unplaced: UnplacedOperations;
   readonly #open: OpenChanges;
   /** Undefined if version numbers may restart or go back. */
   readonly #claims: Claims | undefined;
@@ -75,7 +75,9 @@ class FileSearch {
     this.#options = options;
     const roles = operations.map(roleOf);
     const open = operations.filter((_, index) => roles[index] === "open");
-    this.#unplaced = new Unplaced(operations.filter((_, index) => roles[index] === "change" || roles[index] === "observation"));
+    this.#unplaced = new UnplacedOperations(
+      operations.filter((_, index) => roles[index] === "change" || roles[index] === "observation"),
+    );
     const required = this.#unplaced.operations;
     this.#erases = options.tombstonesErased && operations.some(({ kind }) => kind === "rm");
     this.#discards = operations.some(({ kind }) => kind === "discard");

@@ -5,7 +5,7 @@
  */
 import type { RecordedOperation } from "./history.ts";
 
-export class Unplaced<Operation extends Pick<RecordedOperation, "callNs" | "returnNs"> = RecordedOperation> {
+export class UnplacedOperations<Operation extends Pick<RecordedOperation, "callNs" | "returnNs"> = RecordedOperation> {
   readonly operations: readonly Operation[];
   readonly #callNs: Float64Array;
   readonly #returnNs: Float64Array;

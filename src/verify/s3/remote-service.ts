@@ -5,9 +5,9 @@ import { backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../frontends/s3/import/connection.ts";
-import type { RemoteObject } from "../../frontends/s3/import/listing.ts";
-import { RemoteBucket } from "../../frontends/s3/import/remote-bucket.ts";
+import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../frontends/s3-client/connection.ts";
+import type { RemoteObject } from "../../frontends/s3-client/listing.ts";
+import { RemoteBucket } from "../../frontends/s3-client/remote-bucket.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service } from "./service.ts";
 
 export interface RemoteServiceOptions extends Omit<ConnectionOptions, "endpoint"> {

@@ -7,7 +7,7 @@
  */
 import type { SearchResult } from "../check/file-search.ts";
 import { coreOf } from "../check/shrink.ts";
-import { Unplaced } from "../check/unplaced.ts";
+import { UnplacedOperations } from "../check/unplaced.ts";
 import { fits, isChange, isRead, type S3Operation, type Value } from "./history.ts";
 
 const SEARCH_STEPS_MAX = 200_000;
@@ -48,7 +48,7 @@ function neededBy(operation: S3Operation): string | undefined {
 type Candidate = readonly [index: number, operation: S3Operation];
 
 class KeySearch {
-  readonly #unplaced: Unplaced<S3Operation>;
+  readonly #unplaced: UnplacedOperations<S3Operation>;
   /** The writes that never returned, in order of call. A bit mask says which of them have taken effect. */
   readonly #open: readonly S3Operation[];
   /** For each content, the number of unplaced operations that need it. */
@@ -60,7 +60,7 @@ class KeySearch {
   constructor(operations: readonly S3Operation[], stepsMax: number) {
     const named = new Set([null, ...operations.map(namedBy)]);
     const merged = operations.map((operation) => (named.has(operation.value) ? operation : { ...operation, value: UNSEEN }));
-    this.#unplaced = new Unplaced(merged.filter(({ returnNs }) => returnNs !== null));
+    this.#unplaced = new UnplacedOperations(merged.filter(({ returnNs }) => returnNs !== null));
     this.#open = merged.filter(({ returnNs }) => returnNs === null).sort((a, b) => a.callNs - b.callNs);
     for (const operation of merged) this.#countNeed(operation, 1);
     this.#stepsLeft = stepsMax;

@@ -41,7 +41,7 @@ export interface ClusterShape {
   /** A client purges while the others work. */
   readonly purges?: boolean | undefined;
   /** Undefined: no erasure code is ever set. */
-  readonly coding?: Coding | undefined;
+  readonly coding?: CodingPlan | undefined;
   /** So many SuperNodes are members before the faults begin. Undefined: one, and no other ever joins. */
   readonly superNodes?: number;
   /** Maps are not signed, and callers have no roles. */
@@ -73,7 +73,7 @@ export interface MountShape {
   readonly hidesPids: boolean;
 }
 
-export interface Coding {
+export interface CodingPlan {
   /** The codes that operators set. */
   readonly codes: readonly Code[];
   /** True if the first code is set before the operations begin. */

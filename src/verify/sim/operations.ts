@@ -8,7 +8,7 @@ import { failedChange } from "../check/failure.ts";
 import type { Precondition } from "../check/history.ts";
 import { contentOf, valueIdOf, writerOf } from "./contents.ts";
 import { COPY, type PlannedOperation } from "./plan.ts";
-import type { Call, Ending, Recorder } from "./recorder.ts";
+import type { Call, OperationEnding, Recorder } from "./recorder.ts";
 import type { Violations } from "./violation.ts";
 
 export const DIRECTORY = "/d";
@@ -31,13 +31,13 @@ export interface OperationContext {
 }
 
 /** An operation in progress. */
-export interface Running {
+export interface RunningOperation {
   readonly call: Call | undefined;
   readonly ended: Promise<string>;
 }
 
 /** Starts the operation. `ended` resolves with a short description of the result and never rejects. */
-export function start(operation: PlannedOperation, context: OperationContext): Running {
+export function start(operation: PlannedOperation, context: OperationContext): RunningOperation {
   const { kind } = operation;
   if (kind === "ls") return { call: undefined, ended: list(operation, context) };
   const planned = callOf(operation, context);
@@ -80,7 +80,7 @@ function callOf({ kind, client, path, index, choice }: PlannedOperation, { known
 
 async function change(operation: PlannedOperation, call: Call, context: OperationContext): Promise<string> {
   const { recorder, known } = context;
-  let ending: Ending;
+  let ending: OperationEnding;
   let words: string;
   try {
     const { version, guarantee } = await applyChange(operation, call, context);

@@ -8,7 +8,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { REPLICAS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import type { ClusterShape, Coding, MountShape } from "./first-map.ts";
+import type { ClusterShape, CodingPlan, MountShape } from "./first-map.ts";
 import {
   COPY_FAULTS,
   type FaultKind,
@@ -288,7 +288,7 @@ function outageOf(seed: number): PlannedFault {
   return { index: 0, kind, atMs: random.unit() * 100, forMs: OUTAGE_MS, choices: [random.unit(), 0, 0, 0] };
 }
 
-function codingOf(random: Random, codes: readonly Code[], changes: boolean): Coding {
+function codingOf(random: Random, codes: readonly Code[], changes: boolean): CodingPlan {
   // Six DataNodes cost more than twice as much time as three, so small codes are more frequent.
   const any = (): Code => pick(codes, random.unit() ** 1.5);
   return {

@@ -5,7 +5,7 @@
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 
 export type Call = Omit<RecordedOperation, "returnNs" | "outcome" | "version" | "valueId"> & { readonly valueId?: string };
-export type Ending = Pick<RecordedOperation, "outcome" | "version"> &
+export type OperationEnding = Pick<RecordedOperation, "outcome" | "version"> &
   Partial<Pick<RecordedOperation, "valueId" | "refusal" | "guarantee">>;
 
 export class Recorder {
@@ -19,7 +19,7 @@ export class Recorder {
     return this.#moment;
   }
 
-  operation(call: Call, ending: Ending): void {
+  operation(call: Call, ending: OperationEnding): void {
     const returnNs = ending.outcome === "unknown" ? null : this.moment();
     this.operations.push({ valueId: null, ...call, ...ending, returnNs });
   }

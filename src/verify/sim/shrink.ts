@@ -4,7 +4,7 @@ import type { Plan, PlanOptions } from "./plan.ts";
 import { planOf } from "./plan.ts";
 import type { RunResult } from "./run.ts";
 
-export interface Shrunk {
+export interface ShrunkRun {
   readonly options: PlanOptions;
   readonly result: RunResult;
 }
@@ -15,9 +15,9 @@ export type Simulate = (plan: Plan) => Promise<RunResult>;
 const RUNS_MAX = 120;
 
 /** `first` is the failing run. The search is greedy and limited, so the result is small, but not always the smallest. */
-export async function shrink(options: PlanOptions, first: RunResult, simulate: Simulate): Promise<Shrunk> {
+export async function shrink(options: PlanOptions, first: RunResult, simulate: Simulate): Promise<ShrunkRun> {
   const broken = new Set(first.violations.map(({ of }) => of));
-  let best: Shrunk = { options, result: first };
+  let best: ShrunkRun = { options, result: first };
   let runsLeft = RUNS_MAX;
   const attempt = async (candidate: PlanOptions): Promise<boolean> => {
     if (runsLeft === 0) return false;
@@ -44,9 +44,9 @@ export async function shrink(options: PlanOptions, first: RunResult, simulate: S
 
 /** Searches for the shortest prefix by bisection. A run that fails with few operations usually fails with more, too. */
 async function fewerOperations(
-  from: Shrunk,
+  from: ShrunkRun,
   attempt: (candidate: PlanOptions) => Promise<boolean>,
-  best: () => Shrunk,
+  best: () => ShrunkRun,
 ): Promise<void> {
   let high = 1 + Math.max(0, ...planned(from).operations.map(({ index }) => index));
   let low = 1;
@@ -57,11 +57,11 @@ async function fewerOperations(
   }
 }
 
-function planned({ options }: Shrunk): Plan {
+function planned({ options }: ShrunkRun): Plan {
   return planOf(options);
 }
 
-function others({ options }: Shrunk, clients: number, without: number): readonly number[] {
+function others({ options }: ShrunkRun, clients: number, without: number): readonly number[] {
   const kept = options.clients ?? Array.from({ length: clients }, (_, i) => i + 1);
   return kept.filter((client) => client !== without);
 }

@@ -2,7 +2,7 @@
 import type { Client } from "../../client/client.ts";
 import type { ClientHost, SimCluster } from "./cluster.ts";
 import type { Faults } from "./faults.ts";
-import { type OperationContext, type Running, start } from "./operations.ts";
+import { type OperationContext, type RunningOperation, start } from "./operations.ts";
 import type { Plan, PlannedOperation } from "./plan.ts";
 import type { SimProcess } from "./process.ts";
 import type { Recorder } from "./recorder.ts";
@@ -60,7 +60,7 @@ export class Workload {
   #process(number: number, left: PlannedOperation[], nth: number): void {
     const { cluster, faults, trace } = this.#parts;
     const { runtime } = cluster;
-    let running: { readonly operation: PlannedOperation; readonly started: Running } | undefined;
+    let running: { readonly operation: PlannedOperation; readonly started: RunningOperation } | undefined;
     const another = (): void =>
       void runtime.timers.after(NEXT_PROCESS_MS, () => {
         if (left.length > 0) this.#process(number, left, nth + 1);
@@ -106,7 +106,7 @@ export class Workload {
   }
 
   /** The client has died, so the outcome of the operation is unknown. */
-  #abandoned({ index }: PlannedOperation, { call }: Running): void {
+  #abandoned({ index }: PlannedOperation, { call }: RunningOperation): void {
     this.#waiting.delete(index);
     if (call !== undefined && call.kind !== "get") this.#parts.recorder.operation(call, { outcome: "unknown", version: null });
   }

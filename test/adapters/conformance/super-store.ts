@@ -17,13 +17,13 @@ import { Kind, ListKind } from "../../../src/core/wire/messages.ts";
 import { LONG } from "../../support/long.ts";
 import { MAP } from "./sample-map.ts";
 
-export interface Opened<T> {
+export interface OpenedStore<T> {
   readonly store: T;
   readonly reopen?: () => T;
   readonly dispose: () => void;
 }
 
-function using<T>(open: () => Opened<T>, run: (opened: Opened<T>) => void): void {
+function using<T>(open: () => OpenedStore<T>, run: (opened: OpenedStore<T>) => void): void {
   const opened = open();
   try {
     run(opened);
@@ -32,7 +32,7 @@ function using<T>(open: () => Opened<T>, run: (opened: Opened<T>) => void): void
   }
 }
 
-export function mapStoreConformance(name: string, open: () => Opened<MapStore>): void {
+export function mapStoreConformance(name: string, open: () => OpenedStore<MapStore>): void {
   describe(`${name} as a map store`, () => {
     test("the last saved map is loaded, also after a restart", async () => {
       const { store, reopen, dispose } = open();
@@ -60,7 +60,7 @@ export function mapStoreConformance(name: string, open: () => Opened<MapStore>):
   });
 }
 
-export function eventStoreConformance(name: string, open: () => Opened<EventStore>): void {
+export function eventStoreConformance(name: string, open: () => OpenedStore<EventStore>): void {
   describe(`${name} as an event store`, () => {
     test("numbers events without gaps, also after a restart, and finds the newest ones", async () => {
       const { store, reopen, dispose } = open();
@@ -125,7 +125,7 @@ const shown = (store: CatalogueStore, some: Partial<CatalogueQuery>): string[] =
 const paths = (store: CatalogueStore, some: Partial<CatalogueQuery>): string[] =>
   store.list(queryOf(some)).entries.map(({ path }) => path);
 
-export function catalogueStoreConformance(name: string, open: () => Opened<CatalogueStore>): void {
+export function catalogueStoreConformance(name: string, open: () => OpenedStore<CatalogueStore>): void {
   const listing = (paths: readonly string[], run: (store: CatalogueStore) => void) =>
     using(open, ({ store }) => {
       store.apply({ files: paths.map((path, index) => fileOf(path, index + 1)) });

@@ -23,14 +23,14 @@ import {
   eventStoreConformance,
   fileOf,
   mapStoreConformance,
-  type Opened,
+  type OpenedStore,
   queryOf,
 } from "../conformance/super-store.ts";
 
 const temporary = temporaryDirs();
 const KEY = new SealingKey(Buffer.alloc(KEY_BYTES, 7));
 
-function onDisk<T extends { close(): void }>(open: (path: string) => T): Required<Opened<T>> & { readonly path: string } {
+function onDisk<T extends { close(): void }>(open: (path: string) => T): Required<OpenedStore<T>> & { readonly path: string } {
   const path = join(temporary(), "store.db");
   let store = open(path);
   const reopen = () => {

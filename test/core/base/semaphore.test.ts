@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Semaphore } from "../../../src/core/base/concurrency/semaphore.ts";
 
-test("those that wait for slots are served in order, whatever they want", async () => {
+test("callers that wait for slots are served in order, however many they want", async () => {
   const slots = new Semaphore(4);
   const served: string[] = [];
   const wait = (name: string, count: number) => slots.wait(count).then(() => served.push(name));

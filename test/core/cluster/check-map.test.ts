@@ -51,6 +51,6 @@ test.each<[string, ClusterMap]>([
   ["w=3, r=1", withPartition({ sets: [{ nodes: [1, 2], w: 3, r: 1 }] })],
   ["w=2, r=0", withPartition({ sets: [{ nodes: [1, 2], w: 2, r: 0 }] })],
   ["node 4, which is not in the map", withPartition({ sets: [{ nodes: [1, 4], w: 1, r: 2 }] })],
-])("a map that does not is refused: %s", (words, map) => {
+])("an inconsistent map is refused, and the error says why: %s", (words, map) => {
   expect(complaint(map)).toContain(words);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { followNeed, openGeneration } from "../../../src/core/cluster/map/generation.ts";
 import { joinedWith } from "../../../src/core/cluster/map/map.ts";
-import { begun, finished } from "../../../src/core/cluster/map/moves.ts";
+import { begun, finished } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { testMap } from "../../client/fakes.ts";
 
 const sets = [1, 2, 3, 4, 5, 6, 7].flatMap((n) =>

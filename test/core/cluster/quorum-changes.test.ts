@@ -1,7 +1,7 @@
 /** Changes of N, R and W: what must be copied, what is taken back, and which quorum is in force. */
 import { describe, expect, test } from "bun:test";
-import { begun, finished, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/moves.ts";
 import { mustCopy } from "../../../src/core/cluster/map/must-copy.ts";
+import { begun, finished, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { isInForce, quorumShares, withQuorumSince } from "../../../src/core/cluster/quorum/quorum-in-force.ts";
 import type { ClusterMap, ReplicaSet } from "../../../src/core/wire/messages.ts";
 import { testMap } from "../../client/fakes.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { checkedMap } from "../../../src/core/cluster/levels/check-map.ts";
-import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/moves.ts";
+import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { losesWrites, survivorsOf } from "../../../src/core/cluster/map/standing.ts";
 import { leavePlan, withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { barrierNeed } from "../../../src/core/register/quorum.ts";

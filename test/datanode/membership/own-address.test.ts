@@ -67,7 +67,7 @@ test("a cluster is not ok while a DataNode sends heartbeats, but is not at its a
   expect(await verdictOn(cluster)).toEqual(["degraded", "3 down"]);
 });
 
-test("nor while a DataNode is on loopback, and others are on other machines", async () => {
+test("a cluster is not ok while a DataNode is on loopback, and others are on other machines", async () => {
   const cluster = new ScriptedCluster();
   for (const host of ["127.0.0.1", B, FAR]) await cluster.join(cluster.addNode(`${host}:7101`), { hostId: host });
   expect(await verdictOn(cluster)).toEqual(["degraded", "1 unreachable"]);

@@ -14,7 +14,7 @@ import { batchCodec, headCodec } from "../../../src/core/wire/codec.ts";
 import type { ClusterMap, Compare, Configuration, RequestBody } from "../../../src/core/wire/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { Alarms } from "../../../src/datanode/health/alarms.ts";
-import type { ChunkDifference, FileDifference, Repaired } from "../../../src/datanode/reconciler/anti-entropy-repair.ts";
+import type { ChunkDifference, FileDifference, RepairOutcome } from "../../../src/datanode/reconciler/anti-entropy-repair.ts";
 import {
   AntiEntropy,
   COMPARE_AGAIN_MS,
@@ -82,7 +82,7 @@ class Bench {
   theirMap = mapOf(1);
   /** On the wire, in both directions. */
   sentBytes = 0;
-  repaired: Repaired = { kind: "none", what: "", sizeBytes: 0 };
+  repaired: RepairOutcome = { kind: "none", what: "", sizeBytes: 0 };
   readonly entropy: AntiEntropy;
 
   constructor() {
@@ -301,7 +301,7 @@ describe("comparing with a peer", () => {
 });
 
 describe("a difference", () => {
-  const after = async (repaired: Repaired): Promise<Bench> => {
+  const after = async (repaired: RepairOutcome): Promise<Bench> => {
     const bench = new Bench();
     await bench.put(SHARED, "absent");
     bench.repaired = repaired;

@@ -33,7 +33,7 @@ test("the answers of a healthy cluster are linearizable, on many files and on on
   }
 });
 
-test.if(LONG)("its listings show what was written", async () => {
+test.if(LONG)("the listings of a healthy cluster show what was written", async () => {
   const { check, operations } = await checked("--mix", "state-query", "--clients", "2", "--files", "50");
   expect(check).toMatchObject({ verdict: "ok", operationsChecked: 50, listingsViolated: 0 });
   expect(check?.listingsChecked).toBeGreaterThan(operations.ls.count / 4 - 2);
@@ -121,7 +121,7 @@ test.if(LONG)(
 );
 
 // chaos.test.ts does the same with `qdfs chaos`.
-test.if(LONG)("it stays linearizable while DataNodes are killed, frozen and started again", async () => {
+test.if(LONG)("a cluster stays linearizable while DataNodes are killed, frozen and started again", async () => {
   const args = ["--mix", "balanced", "--clients", "8", "--in-flight", "2", "--files", "20", "--duration", "8s"];
   const untilChanges = await countChanges(cluster);
   const run = checked(...args);

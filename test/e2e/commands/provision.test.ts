@@ -125,7 +125,7 @@ test.if(LONG)("a store without strict buckets goes back to 0.5.0, and the next u
   expect(await statusOf(server.endpoint, ANNA, "PUT", "/photos/a")).toBe(403);
 });
 
-test.if(LONG)("the same set-up by mc on MinIO gives the same rights", async () => {
+test.if(LONG)("a provisioning file gives the same rights as the same set-up by mc on MinIO", async () => {
   await installClients();
   using dir = scratch();
   const statement = (Effect: string, Action: string[], ...names: string[]) => ({

@@ -100,7 +100,7 @@ test.if(LONG && prlimit !== null)(
   },
 );
 
-test.if(LONG && prlimit !== null)("nor those of a gateway", async () => {
+test.if(LONG && prlimit !== null)("silent connections do not keep the descriptors of a gateway", async () => {
   using dir = scratch();
   await using cluster = await startCluster({ quorum: "n=1,w=1,r=1", nodes: 1 });
   cluster.binary = limitedIn(dir.path);

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { closeSync, cpSync, ftruncateSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
-import type { Ready } from "../../../src/host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../../src/host/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { builtBinary, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
@@ -24,9 +24,9 @@ afterEach(async () => {
 }, PATIENCE_MS);
 
 /** Every line with which the command has reported a ready DataNode so far. */
-function readyLines(): Ready[] {
+function readyLines(): ReadyLine[] {
   const lines = readFileSync(join(cluster.dir, "server.out"), "utf8").split("\n");
-  return lines.filter((line) => line.endsWith("}")).map((line): Ready => JSON.parse(line));
+  return lines.filter((line) => line.endsWith("}")).map((line): ReadyLine => JSON.parse(line));
 }
 
 /** Waits until `look` finds something. If it never does, the error shows the command's output. */
@@ -37,7 +37,7 @@ async function awaited<Found>(look: () => Found | false | undefined, what: strin
 }
 
 /** Starts one command for these directories. Resolves when all of them are served. */
-async function serve(dirs: readonly string[], ...flags: readonly string[]): Promise<readonly Ready[]> {
+async function serve(dirs: readonly string[], ...flags: readonly string[]): Promise<readonly ReadyLine[]> {
   const args = ["--port", "0", ...dirs.flatMap((dir) => ["--data", dir]), ...flags];
   server = new ServerProcess(builtBinary(), "datanode", () => args, join(cluster.dir, "server"), cluster.env);
   await server.start();
@@ -51,7 +51,7 @@ function dirsOf(...names: readonly string[]): string[] {
 }
 
 /** The ready line of the next process that serves the same directory. */
-function again(before: Ready): Promise<Ready> {
+function again(before: ReadyLine): Promise<ReadyLine> {
   const next = () => {
     const lines = readyLines().filter(({ dataDir }) => dataDir === before.dataDir);
     return lines[lines.findIndex(({ pid }) => pid === before.pid) + 1];

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { writeMoveRecord } from "../../../src/host/minio/move-record.ts";
+import { writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
 import { PATIENCE_MS, until } from "../../support/harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { S3Access } from "../../../src/cli/serve/serving.ts";
 import { MIB } from "../../../src/core/limits.ts";
-import type { Ready } from "../../../src/host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
@@ -23,7 +23,7 @@ const FIRST = { accessKey: "first", secretKey: "first $écret!@%&?*" };
 const SECOND = { accessKey: "second", secretKey: "second-secret" };
 
 type Key = typeof FIRST;
-type Line = Ready & S3Access & { supernode: string; processes: Ready[]; s3: S3Access; console: string };
+type Line = ReadyLine & S3Access & { supernode: string; processes: ReadyLine[]; s3: S3Access; console: string };
 
 async function start(home: string, args: readonly string[], env: Record<string, string> = {}) {
   let said = "";

@@ -40,7 +40,7 @@ function clusterIn(path: string, port: number) {
   };
 }
 
-test.if(LONG)("it starts with a SuperNode that was restored from a backup", async () => {
+test.if(LONG)("qdfs up starts with a SuperNode that was restored from a backup", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();
@@ -74,7 +74,7 @@ test.if(LONG)("an old copy of a cluster that has moved since does the cluster no
   expect(await moved.run(["cat", "/a"])).toBe("new");
 });
 
-test.if(LONG)("it starts with directories that were all restored from a snapshot", async () => {
+test.if(LONG)("qdfs up starts with directories that were all restored from a snapshot", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();
@@ -94,7 +94,7 @@ test.if(LONG)("it starts with directories that were all restored from a snapshot
   expect(await cluster.run(["cat", "/old"])).toBe("kept");
 });
 
-test.if(LONG)("it makes a cluster secure again that was made open, with one start", async () => {
+test.if(LONG)("one start of qdfs up makes a cluster secure again that was made open", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT + 1_000);
   await cluster.start("--secure");
@@ -126,7 +126,7 @@ async function rollBack(cluster: ReturnType<typeof clusterIn>, nodes: number, na
 test.if(LONG).each([
   ["dn1", "/old\n"],
   ["super", "/new\n/old\n"],
-])("with one DataNode, it restores a rolled-back %s by itself, and waits for a confirmation", async (name, listing) => {
+])("with one DataNode, qdfs up restores a rolled-back %s by itself, and waits for a confirmation", async (name, listing) => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await rollBack(cluster, 1, [name]);
@@ -139,7 +139,7 @@ test.if(LONG).each([
   expect(await cluster.run(["confirm-restore", "--json"])).toContain('"changed":false');
 });
 
-test.if(LONG)("with three DataNodes, rolled-back directories stay refused until it starts with --restored", async () => {
+test.if(LONG)("with three DataNodes, rolled-back directories stay refused until a start with --restored", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await rollBack(cluster, 3, ["dn1", "dn2"]);

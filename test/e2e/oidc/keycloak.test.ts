@@ -7,7 +7,7 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
-import { Running } from "../../install/shell.ts";
+import { RunningProcess } from "../../install/shell.ts";
 import { readLines, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { freePort, PROXIES } from "../proxies.ts";
@@ -34,7 +34,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
   let dir: string;
   let certificate: string;
   let guide: TypedDocument;
-  let keycloak: Running;
+  let keycloak: RunningProcess;
   let browser: TestBrowser;
   let anna: Page;
   let link: string;
@@ -72,7 +72,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
       .replaceAll(/(s3\.)?example\.com/g, "localhost")
       .replace(":9000", `:${s3Port}`)
       .replaceAll(":9001", `:${consolePort}`);
-    started.use(new Running(PROXIES.nginx(config, dir, port)));
+    started.use(new RunningProcess(PROXIES.nginx(config, dir, port)));
 
     // qdfs starts while its provider is still down.
     await guide.write("client-secret", `${CLIENT_SECRET}\n`);

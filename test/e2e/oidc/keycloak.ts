@@ -1,7 +1,7 @@
 /** A real Keycloak on loopback, with the realm that docs/guides/single-sign-on.md describes. */
 import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
-import { Running } from "../../install/shell.ts";
+import { RunningProcess } from "../../install/shell.ts";
 import { until } from "../../support/harness.ts";
 
 /** It has characters that HTTP Basic authentication must encode. */
@@ -62,7 +62,7 @@ function realm(redirectUris: readonly string[]): object {
   };
 }
 
-export async function startKeycloak({ dir, port, url, redirectUris }: KeycloakOptions): Promise<Running> {
+export async function startKeycloak({ dir, port, url, redirectUris }: KeycloakOptions): Promise<RunningProcess> {
   const bin = await installClients(import.meta.dir);
   await Bun.write(join(bin, "../data/import/company-realm.json"), JSON.stringify(realm(redirectUris)));
   const env = {
@@ -72,7 +72,7 @@ export async function startKeycloak({ dir, port, url, redirectUris }: KeycloakOp
     DBUS_SYSTEM_BUS_ADDRESS: `unix:path=${dir}/no-bus`,
   };
   const flags = `--cache=local --http-enabled=true --http-host=127.0.0.1 --http-port=${port} --hostname=${url}`.split(" ");
-  const keycloak = new Running(
+  const keycloak = new RunningProcess(
     [join(bin, "kc.sh"), "start", "--optimized", "--import-realm", "--proxy-headers=xforwarded", ...flags],
     { env },
   );

@@ -64,7 +64,7 @@ test("a writer of a bucket does everything there, under its own name", async () 
   expect(noted).toContainEqual(expect.objectContaining({ what: "put", path: "/photos/small", outcome: "done" }));
 });
 
-test("it finds all other buckets closed", async () => {
+test("a writer of a bucket finds all other buckets closed", async () => {
   const copy = { "x-amz-copy-source": "/secret/a" };
   const tries = [
     writer.send("GET", "/secret/a"),

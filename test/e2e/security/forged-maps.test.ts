@@ -62,7 +62,7 @@ async function mapOf(server: { readonly grpc: string } | undefined): Promise<Clu
 
 const namesIn = ({ accounts = [] }: ClusterMap) => accounts.map(({ name }) => name).sort();
 
-test("other DataNodes do not adopt the map, whether they ask for it or are given it", async () => {
+test("other DataNodes do not adopt a forged map, whether they ask for it or are given it", async () => {
   const [, other] = nodes;
   const newer = { read: { path: "/a", want: Want.HEAD, version: 0 } };
   // It looks for a newer map before it refuses, sooner or later also at dn-1.
@@ -82,7 +82,7 @@ test("other DataNodes do not adopt the map, whether they ask for it or are given
   expect(namesIn(await mapOf(other))).toEqual(namesIn(before));
 });
 
-test("a client does not believe it either", async () => {
+test("a client does not believe a forged map", async () => {
   const token = tokenIn([superNode.founded?.admin ?? ""]);
   if (token === undefined) throw new Error("the cluster is not secure");
   const addresses = [formatToken({ ...token, addresses: [nodes[0]?.grpc ?? ""] })];

@@ -14,7 +14,7 @@ import {
   forgeries,
   Intruder,
   impostures,
-  type Known,
+  type KnownReplicaState,
   refusals,
   refuseDisk,
   stolenFrom,
@@ -31,7 +31,7 @@ let cluster: LocalCluster;
 let reader = "";
 let writer = "";
 let gateway = "";
-let known: Known;
+let known: KnownReplicaState;
 let before: unknown;
 beforeAll(async () => {
   cluster = await startCluster({ superFlags: ["--secure"] });
@@ -95,12 +95,12 @@ test("nobody without a token changes anything", async () => {
   expect(await state()).toEqual(before);
 });
 
-test("neither do a reader and a writer, beyond their directories", async () => {
+test("a reader and a writer change nothing beyond their directories", async () => {
   for (const token of [reader, writer]) allDenied(await attacksBy(await credentialsIn(token)));
   expect(await state()).toEqual(before);
 });
 
-test("neither does an S3 gateway, whomever it names, nor somebody who names the owner of an S3 key", async () => {
+test("every attack fails for an S3 gateway, whomever it names, and for somebody who names the owner of an S3 key", async () => {
   const own = await credentialsIn(gateway);
   const others = [onBehalfOf("admin", own), onBehalfOf("dn-1", own), onBehalfOf("backup", await credentialsIn(writer))];
   for (const credentials of [own, ...others]) allDenied(await attacksBy(credentials));

@@ -9,7 +9,7 @@ import { invalidBuckets } from "../../../src/frontends/buckets/invalid-buckets.t
 import { ObjectWrite, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
 import { etagOf } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "../console/shared-console.ts";
-import { errnoOf, type Mounted, mountOn } from "../mount/mounted.ts";
+import { errnoOf, type MountedProgram, mountOn } from "../mount/mounted.ts";
 
 setDefaultTimeout(120_000);
 
@@ -20,7 +20,7 @@ const ETAGS = [md5(CONTENT).toString("hex"), `${md5(md5(CONTENT)).toString("hex"
 let served: SharedConsole;
 let operator: Visitor;
 let user: Visitor;
-let mounted: Mounted;
+let mounted: MountedProgram;
 
 const put = (path: string) => served.s3.client.put(path, Buffer.from(CONTENT));
 const head = (path: string) => served.s3.client.head(path);

@@ -231,7 +231,7 @@ fuzz(
   { runs: 500 },
 );
 
-test("these cases reach every decision often", () => {
+test("the generated policies and requests reach every decision often", () => {
   const decisions = fc
     .sample(cases, { seed: 1, numRuns: 100 })
     .flatMap(([statements, requests]) => requests.map((asked) => modelled(statements, asked)));

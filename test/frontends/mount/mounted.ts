@@ -24,7 +24,7 @@ export interface Machine {
 }
 
 /** A program on a mount, with what is below it. */
-export type Mounted = Program &
+export type MountedProgram = Program &
   Machine & {
     readonly files: FileSystem;
     readonly kernel: ModelKernel;
@@ -37,13 +37,13 @@ type Options = Partial<MountOptions> & { readonly spoolBytes?: number; readonly 
 
 /** What a test works with: two mounts of a directory of its own, and a client. */
 export interface Scene {
-  readonly a: Mounted;
-  readonly b: Mounted;
+  readonly a: MountedProgram;
+  readonly b: MountedProgram;
   readonly client: Client;
   readonly root: string;
   readonly cluster: MemoryCluster;
   /** One more mount on the machine of `a`. */
-  mount(options?: Options): Promise<Mounted>;
+  mount(options?: Options): Promise<MountedProgram>;
   wait(ms: number): Promise<void>;
   /** The content of a file in the cluster. */
   text(name: string, version?: number): Promise<string>;
@@ -123,7 +123,7 @@ export async function mountOn(
   { runtime }: { readonly runtime: Runtime },
   machine: Machine,
   { spoolBytes = MIB, hidesPids = false, ...options }: Options,
-): Promise<Mounted> {
+): Promise<MountedProgram> {
   const { name, client } = machine;
   const kernel = new ModelKernel(runtime.clock, { pageBytes: 512, hidesPids });
   const spool = new MemorySpool(spoolBytes);

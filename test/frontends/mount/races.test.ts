@@ -1,7 +1,7 @@
 /** Requests that the kernel sends in an unlucky order. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { ChunkUpload } from "../../../src/client/files/chunk-upload.ts";
-import { MoveSteps } from "../../../src/client/files/move-steps.ts";
+import { MoveSteps } from "../../../src/client/files/rename-steps.ts";
 import { ModelKernel } from "../../../src/verify/sim/kernel/kernel.ts";
 import { before, CHUNK, errnoOf, Stage, TIMEOUT_MS, textOf } from "./mounted.ts";
 

@@ -73,7 +73,7 @@ test("the only part of an object that came in one piece has the object's checksu
   ]);
 });
 
-test("they are kept for up to 1,000 parts with CRC32, and only if the other headers leave room", () => {
+test("checksums are kept for up to 1,000 parts with CRC32, and only if the other headers leave room", () => {
   const kept = (count, more = {}) => {
     const parts = Array(count).fill({ headers: { "x-amz-checksum-crc32": "AAAAAQ==" } });
     const headers = withPartChecksums({ "x-amz-checksum-crc32": "AAAAAA==", "x-qdfs-parts": `1*${count}`, ...more }, parts);
@@ -83,7 +83,7 @@ test("they are kept for up to 1,000 parts with CRC32, and only if the other head
   expect([kept(1_000), kept(1_001), kept(10_000), kept(1_000, { expires: "a".repeat(3_000) })]).toEqual([1_000, 0, 0, 0]);
 });
 
-test("they give way to tags that need the room", async () => {
+test("the checksums of parts give way to tags that need the room", async () => {
   const checksum = "AAAAAA==";
   const parts = Array(1_000).fill({ headers: { "x-amz-checksum-crc32": checksum } });
   const headers = withPartChecksums({ "x-amz-checksum-crc32": checksum, "x-qdfs-parts": "1*1000" }, parts);

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 
-export interface Asked {
+export interface MockRequest {
   readonly key: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
@@ -21,9 +21,9 @@ export class MockBucket {
   readonly id = started++;
   /** They are listed in this order. */
   readonly objects: Map<string, string>;
-  readonly asked: Asked[] = [];
+  readonly asked: MockRequest[] = [];
   /** Returns something if it takes care of the request. */
-  intercept: (asked: Asked, response: ServerResponse) => unknown = () => undefined;
+  intercept: (asked: MockRequest, response: ServerResponse) => unknown = () => undefined;
   endpoint = "";
   readonly #server = createServer((request, response) => {
     const [path = "", search] = (request.url ?? "").split("?");
@@ -55,7 +55,7 @@ export class MockBucket {
   }
 
   /** Pages have two objects. No answer has a Content-Length. */
-  #answer({ key, query, isListing }: Asked, response: ServerResponse): void {
+  #answer({ key, query, isListing }: MockRequest, response: ServerResponse): void {
     const content = this.objects.get(key);
     if (isListing) {
       const keys = [...this.objects.keys()].filter((one) => one.startsWith(query.get("prefix") ?? ""));

@@ -27,7 +27,7 @@ function waitForLease(): { places: ProgressByBucket | undefined } {
   return waiting;
 }
 
-test("as long as one notifies, the others wait", async () => {
+test("as long as one gateway notifies, the others wait", async () => {
   const waiting = waitForLease();
   for (let beat = 1; beat <= 6; beat += 1) {
     cluster.runtime.advance(5_000);
@@ -36,7 +36,7 @@ test("as long as one notifies, the others wait", async () => {
   expect(waiting.places).toBeUndefined();
 });
 
-test("if it falls silent, another one goes on at its last position, and it learns of that", async () => {
+test("if the notifying gateway falls silent, another goes on at its last position, and the first learns of that", async () => {
   const waiting = waitForLease();
   await cluster.until(first.keep(at("log-7")));
   expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 12_000)).toBe(false);
@@ -48,7 +48,7 @@ test("if it falls silent, another one goes on at its last position, and it learn
   expect(await cluster.until(first.take(NEVER))).toEqual(at("log-10"));
 });
 
-test("if it stops in good order, another one goes on at once", async () => {
+test("if the notifying gateway stops in good order, another one goes on at once", async () => {
   const waiting = waitForLease();
   cluster.runtime.advance(100);
   await cluster.until(first.leave(at("log-7")));
@@ -56,7 +56,7 @@ test("if it stops in good order, another one goes on at once", async () => {
   expect(waiting.places).toEqual(at("log-7"));
 });
 
-test("it goes on while the cluster cannot store anything, and keeps its lease afterwards", async () => {
+test("the notifying gateway goes on while the cluster cannot store anything, and keeps its lease afterwards", async () => {
   for (const node of [1, 2]) cluster.crash(node);
   expect(await cluster.until(first.keep(at("log-7")))).toBe(true);
   for (const node of [1, 2]) cluster.restart(node);

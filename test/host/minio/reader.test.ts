@@ -1,4 +1,4 @@
-/** The reader of MinIO's files. move.test.ts copies whole directories, and real-minio.test.ts compares with a real MinIO. */
+/** The reader of MinIO's files. migration.test.ts copies whole directories, and real-minio.test.ts compares with a real MinIO. */
 import { expect, test } from "bun:test";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

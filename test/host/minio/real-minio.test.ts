@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { isSamePolicy } from "../../../src/frontends/iam/users/named-policies.ts";
 import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
-import { readMoveRecord } from "../../../src/host/minio/move-record.ts";
+import { readMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";

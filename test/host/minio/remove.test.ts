@@ -8,7 +8,7 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { formatOrigin, UPLOAD } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { bucketRecordPath, IAM, lastRunMs } from "../../../src/host/minio/directory.ts";
 import { itemOf } from "../../../src/host/minio/inventory.ts";
-import { writeMoveRecord } from "../../../src/host/minio/move-record.ts";
+import { writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
 import { readObject } from "../../../src/host/minio/stored-object.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";

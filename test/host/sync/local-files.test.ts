@@ -28,7 +28,7 @@ import { writeLocalFile, writeSmallFile } from "../../../src/host/local/local-ta
 import { LocalTree } from "../../../src/host/local/local-tree.ts";
 import { replaceFileNow, writeDurably } from "../../../src/host/local/replace-file.ts";
 import { pairs } from "../../../src/host/sync/compare.ts";
-import { Irregular } from "../../../src/host/sync/irregular.ts";
+import { IrregularFiles } from "../../../src/host/sync/irregular.ts";
 import { LocalSide } from "../../../src/host/sync/local-side.ts";
 import { keyOf } from "../../../src/host/sync/side.ts";
 import { itemAt, walk } from "../../../src/host/sync/walk.ts";
@@ -102,7 +102,12 @@ describe("a local file is read", () => {
 async function walked(root: string, follow = false): Promise<{ readonly found: string[]; readonly failed: string[] }> {
   const found: string[] = [];
   const failed: string[] = [];
-  const options = { follow, ignored: () => false, irregular: new Irregular(), failed: (place: string) => failed.push(place) };
+  const options = {
+    follow,
+    ignored: () => false,
+    irregular: new IrregularFiles(),
+    failed: (place: string) => failed.push(place),
+  };
   for await (const item of walk(root, options)) found.push(`${item.kind} ${keyOf(item)}`);
   return { found, failed };
 }
@@ -113,7 +118,7 @@ describe("a walk", () => {
     writeFileSync(Buffer.concat([Buffer.from(join(root, "bad")), Buffer.of(0xff)]), "x");
     const reasons: string[] = [];
     const failed = (_: string, failure: unknown) => reasons.push(messageOf(failure));
-    for await (const _ of walk(root, { follow: false, ignored: () => false, irregular: new Irregular(), failed }));
+    for await (const _ of walk(root, { follow: false, ignored: () => false, irregular: new IrregularFiles(), failed }));
     expect(reasons).toEqual([`${join(root, "bad\ufffd")}: left out, because its name is not UTF-8`]);
   });
 

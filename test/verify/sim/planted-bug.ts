@@ -38,7 +38,7 @@ export function needsUsualTest({ edits }: Mistake): boolean {
 /** Almost no room for promises, so they are evicted all the time. This is harmless, not a bug by itself. */
 export const FEW_PROMISES: Edit = {
   file: "src/core/register/promises.ts",
-  find: "PROMISES_MAX = 64 * KIB",
+  find: "PROMISES_MAX = 65_536",
   replace: "PROMISES_MAX = 1",
 };
 /** Heads remember three operations only, so stamps are forgotten all the time. */

@@ -70,7 +70,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "if a replica is dead, the new set stands alone at once, without a scan of the survivors (P18)",
     edits: [
       {
-        file: "src/core/cluster/map/moves.ts",
+        file: "src/core/cluster/map/rebalance-plan.ts",
         find: "{ nodes: to.nodes, w: to.w, r: to.r, since }] };",
         replace: "{ nodes: to.nodes, w: to.w, r: to.r, since }].slice(dead.size > 0 ? 1 : 0) };",
       },
@@ -83,7 +83,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a migration to a node that is being drained is completed instead of redirected",
     edits: [
       {
-        file: "src/core/cluster/map/moves.ts",
+        file: "src/core/cluster/map/rebalance-plan.ts",
         find: "if (isIntact && target === undefined) return [];",
         replace: "return [];",
       },
@@ -136,7 +136,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "if the replicas stay the same, the new quorum replaces the old one without a joint configuration (P10)",
     edits: [
       {
-        file: "src/core/cluster/map/moves.ts",
+        file: "src/core/cluster/map/rebalance-plan.ts",
         find: "return { number, sets: [survivorsOf(from, dead), { nodes: to.nodes, w: to.w, r: to.r, since }] };",
         replace:
           "return { number, sets: [from, { ...to, since }].slice(to.nodes.every((node) => from.nodes.includes(node)) ? 1 : 0) };",

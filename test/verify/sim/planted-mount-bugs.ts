@@ -124,7 +124,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "rename-without-claim",
     "two mounts that rename one file both copy it (P47)",
     17,
-    "client/files/move.ts",
+    "client/files/rename-file.ts",
     "const claimed = steps.hasClaims ? await this.#claim(source) : source;",
     "const claimed = source;",
   ),

@@ -265,7 +265,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "cancelling a migration leaves the new set alone, however little has been copied (P16); in runs, nearly everything is",
     edits: [
       {
-        file: "src/core/cluster/map/moves.ts",
+        file: "src/core/cluster/map/rebalance-plan.ts",
         find: "return { number: number + 1, sets: [from] };",
         replace: "return { number: number + 1, sets: [to] };",
       },
@@ -439,19 +439,19 @@ export const PART_BUGS: readonly PartBug[] = [
     name: "claim-overlooked",
     wrong: "a mover gets its claim although the file has another (P47)",
     edits: [{ file: "src/core/register/mutations.ts", find: "claimIdOf(base.current) !== claim.expected", replace: "false" }],
-    test: "test/datanode/move.test.ts",
+    test: "test/datanode/rename-file.test.ts",
   },
   {
     name: "copied-without-the-claim",
     wrong: "a mover whose claim was taken over still copies the file (P47)",
     edits: [{ file: "src/datanode/coordinator/coordinator.ts", find: "claimIdOf(version) !== move.claim", replace: "false" }],
-    test: "test/datanode/move.test.ts",
+    test: "test/datanode/rename-file.test.ts",
   },
   {
     name: "attributes-left-behind",
     wrong: "a move removes a file whose attributes were set after its copy (P47)",
     edits: [{ file: "src/core/register/mutations.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
-    test: "test/datanode/move.test.ts",
+    test: "test/datanode/rename-file.test.ts",
   },
   {
     name: "both-rivals-give-up",
@@ -470,7 +470,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a directory is moved although one above its target is being moved (P56)",
     edits: [
       {
-        file: "src/client/files/move-directory.ts",
+        file: "src/client/files/rename-directory.ts",
         find: "return marker !== undefined && isMoving(marker) ? [path] : [];",
         replace: "return marker ? [] : [];",
       },
@@ -482,13 +482,13 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "the mover of a directory relies on a copy that another mover may take back (P48)",
     edits: [
       {
-        file: "src/client/files/move-entry.ts",
+        file: "src/client/files/rename-entry.ts",
         find: "const isOurs =",
         replace:
           "if (target && holdsTheSame(source, target)) { this.#copied = { source, copy: source }; return; } const isOurs =",
       },
     ],
-    test: "test/datanode/move-directory.test.ts",
+    test: "test/datanode/rename-directory.test.ts",
   },
   {
     name: "amendment-left-behind",

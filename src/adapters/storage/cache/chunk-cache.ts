@@ -36,9 +36,9 @@ const ENTRY_BYTES_MIN = 16 * KIB;
  */
 const STREAMING_BYTES_PER_MS = (128 * MIB) / 1_000;
 /** How many streamed chunks are remembered, so that a second pass over them is recognised. */
-const STREAMED_KEYS_MAX = 16 * KIB;
+const STREAMED_KEYS_MAX = 16_384;
 /** For how many chunks the bytes of ranged reads are counted. */
-const RANGED_KEYS_MAX = 16 * KIB;
+const RANGED_KEYS_MAX = 16_384;
 /** How long `close` keeps writing pending chunks to disk. */
 const CLOSE_MS = 2_000;
 

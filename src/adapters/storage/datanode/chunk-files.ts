@@ -39,7 +39,7 @@ import { prefetch } from "../files/prefetch.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
-import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
+import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealing-key.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 /** The directories in `chunks`. */
@@ -381,7 +381,7 @@ async function receive(
   body: AsyncIterable<Uint8Array>,
   checksum: string,
   sizeBytesMax: number,
-  sealing: Sealing | undefined,
+  sealing: SealingCipher | undefined,
 ): Promise<number> {
   const hash = new PiecesChecksum(checksum);
   for await (const piece of body) {

@@ -2,14 +2,13 @@
 import { assert } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import type { StoredChange, StoredRegister } from "../../../core/datanode-ports.ts";
-import { KIB } from "../../../core/limits.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { NodeStatements, RegisterRow } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
 
 /** Recent accepts whose files a DataNode keeps in memory (up to twice as many) for readers that follow its log closely. */
-const RECENT_ACCEPTS = 32 * KIB;
+const RECENT_ACCEPTS = 32_768;
 
 /** How the store reads the value behind a log entry. */
 interface Registers {

@@ -17,7 +17,7 @@ import type {
   StoredRow,
   StripeRow,
 } from "../../../core/datanode-ports.ts";
-import { FREE_BYTES_MIN, KIB, MIB } from "../../../core/limits.ts";
+import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
@@ -25,7 +25,7 @@ import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { LOW_DISK } from "../sqlite/copy-guard.ts";
-import { type Rewritten, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
+import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
@@ -47,7 +47,7 @@ import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
 const CHECKPOINT_BYTES_MIN = 3 * MIB;
 const CHECKPOINT_BYTES_MAX = 7 * MIB;
 /** Recent accepts whose entries in the path index are kept in memory. A large store keeps more (path-index.ts). */
-const YOUNG_ROWS_MAX = 8 * KIB;
+const YOUNG_ROWS_MAX = 8_192;
 /** With up to this many accepts between two calls of `maintain`, the store counts as idle. */
 const IDLE_ACCEPTS_MAX = 16;
 
@@ -121,7 +121,7 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   /** Rewrites a database that is not open, so that it no longer `needsRewrite`. @throws as rewriteDatabase */
-  static rewrite(path: string, key: SealingKey | undefined, dryRun: boolean): Rewritten {
+  static rewrite(path: string, key: SealingKey | undefined, dryRun: boolean): RewriteSizes {
     return rewriteDatabase(path, { ...DATABASE_OPTIONS, key }, dryRun);
   }
 

@@ -5,7 +5,7 @@ import { BufferPool } from "../../../core/base/memory/buffer-pool.ts";
 import { budgeted } from "../../../core/base/memory/memory-budget.ts";
 import { CHUNK_BYTES_DEFAULT } from "../../../core/limits.ts";
 import type { NewFile } from "./new-file.ts";
-import { SEAL_BYTES, type Sealing, type SealingKey } from "./sealing-key.ts";
+import { SEAL_BYTES, type SealingCipher, type SealingKey } from "./sealing-key.ts";
 
 /** Chunks of the usual size are encrypted and decrypted in one step. A larger step would keep this thread busy for too long. */
 const PART_BYTES = CHUNK_BYTES_DEFAULT;
@@ -13,7 +13,7 @@ const KEPT_BYTES_MAX = 4 * PART_BYTES;
 const buffers = new BufferPool(KEPT_BYTES_MAX);
 
 /** Encrypts a piece and appends it. */
-export async function appendSealed(file: NewFile, sealing: Sealing, piece: Uint8Array): Promise<void> {
+export async function appendSealed(file: NewFile, sealing: SealingCipher, piece: Uint8Array): Promise<void> {
   for (let start = 0; start < piece.length; start += PART_BYTES) {
     const part = piece.subarray(start, start + PART_BYTES);
     const buffer = buffers.take(part.length);

@@ -48,14 +48,14 @@ export class SealingKey {
   }
 
   /** Starts a streaming encryption, for bytes that arrive in pieces. */
-  sealing(name: string): Sealing {
+  sealing(name: string): SealingCipher {
     const salt = randomBytes(SALT_BYTES);
-    return new Sealing(this.derived(name, salt), salt);
+    return new SealingCipher(this.derived(name, salt), salt);
   }
 
   /** Starts a streaming decryption. `end` is the last SEAL_BYTES of the encrypted data: the tag and the salt. */
-  opening(name: string, end: Uint8Array): Opening {
-    return new Opening(this.derived(name, end.subarray(TAG_BYTES)), end.subarray(0, TAG_BYTES));
+  opening(name: string, end: Uint8Array): OpeningCipher {
+    return new OpeningCipher(this.derived(name, end.subarray(TAG_BYTES)), end.subarray(0, TAG_BYTES));
   }
 
   /**
@@ -86,7 +86,7 @@ export function transform(cipher: { update(part: Uint8Array): Buffer }, bytes: U
   }
 }
 
-export class Sealing {
+export class SealingCipher {
   readonly #cipher;
   readonly #salt: Uint8Array;
 
@@ -107,7 +107,7 @@ export class Sealing {
   }
 }
 
-export class Opening {
+export class OpeningCipher {
   readonly #decipher;
 
   constructor(key: Uint8Array, tag: Uint8Array) {

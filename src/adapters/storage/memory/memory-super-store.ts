@@ -18,14 +18,14 @@ import type {
   CatalogueWrites,
   EventStore,
   FoundNames,
-  Heard,
+  HeardCommits,
   ListedChange,
   MapStore,
   NamesQuery,
 } from "../../../core/supernode-ports.ts";
 import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../../core/wire/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
-import { firstAfter, type LogDraft, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
+import { firstAfter, type LogDraft, type LoggedFile, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { DirectoryChanges } from "../directory-times.ts";
 import { groupEntry, namePage, nameRange } from "../name-page.ts";
 
@@ -84,7 +84,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
   readonly #soleOperations = new WeakMap<CatalogueFile, string>();
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
-  readonly #heard = new Map<string, Heard>();
+  readonly #heard = new Map<string, HeardCommits>();
   readonly #changedAtUs = new Map<Path, number>();
   /** The markers of the directories that exist. */
   readonly #directories = new Set<Path>();
@@ -156,7 +156,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
     return this.#changedAtUs.get(marker) ?? 0;
   }
 
-  #logged(path: Path): Logged | undefined {
+  #logged(path: Path): LoggedFile | undefined {
     const file = this.#files.get(path);
     return file && { file, steps: this.#steps.get(path) };
   }
@@ -221,7 +221,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
     return new Map([...partitions].map(([partition, files]) => [partition, sum(files)]));
   }
 
-  heard(diskId: string): Heard | undefined {
+  heard(diskId: string): HeardCommits | undefined {
     return this.#heard.get(diskId);
   }
 

@@ -12,7 +12,7 @@ import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure } from "../files/file-failure.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
 
-export interface Rewritten {
+export interface RewriteSizes {
   readonly beforeBytes: number;
   /** In a dry run, this is an estimate. */
   readonly afterBytes: number;
@@ -21,7 +21,7 @@ export interface Rewritten {
 const copyOf = (path: string): string => `${path}-compact`;
 
 /** @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE. The database then has the same content as before. */
-export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: boolean): Rewritten {
+export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: boolean): RewriteSizes {
   const copy = copyOf(path);
   try {
     removeUnfinishedRewrite(path);

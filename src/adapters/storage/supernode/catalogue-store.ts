@@ -6,7 +6,6 @@ import type { Path } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { PageCache } from "../../../core/base/memory/page-cache.ts";
 import { isInternalName, isMarker, markerOf } from "../../../core/base/register-name.ts";
-import { KIB } from "../../../core/limits.ts";
 import { compareBallots } from "../../../core/register/ballot.ts";
 import type {
   CatalogueFile,
@@ -19,7 +18,7 @@ import type {
   CatalogueWrites,
   ErasedFile,
   FoundNames,
-  Heard,
+  HeardCommits,
   ListedChange,
   ListedFile,
   NamesQuery,
@@ -28,7 +27,7 @@ import { Kind, type NameEntry } from "../../../core/wire/messages.ts";
 import {
   firstAfter,
   type LogDraft,
-  type Logged,
+  type LoggedFile,
   noteErased,
   noteListed,
   parseSteps,
@@ -58,7 +57,7 @@ import {
 import { DeletedTotals, isSelected, type Selection } from "./deleted-totals.ts";
 
 /** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
-const DIRECTORIES_CACHED = 64 * KIB;
+const DIRECTORIES_CACHED = 65_536;
 
 /**
  * The column `kind` of a regular file also holds its labels, above the lowest byte. A new column would keep earlier releases from
@@ -246,7 +245,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return this.#totals;
   }
 
-  heard(diskId: string): Heard | undefined {
+  heard(diskId: string): HeardCommits | undefined {
     const [row] = this.#database.reading(() => this.#sql.heard.rows(diskId));
     return row && { run: row[0], commits: storedCount(row[1], "commit count", this.#database.path) };
   }
@@ -303,7 +302,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return { id, sequence: sequence + SEQUENCE_LEAP, erased };
   }
 
-  #logged(path: Path): Logged | undefined {
+  #logged(path: Path): LoggedFile | undefined {
     const row = this.#sql.entry.row(path);
     return row && loggedIn(row);
   }
@@ -423,7 +422,7 @@ function newLog(): CatalogueLog {
 }
 
 /** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */
-function loggedIn(row: FileRow): Logged {
+function loggedIn(row: FileRow): LoggedFile {
   const [path, sequence, text] = [row[1], row[17], row[18]];
   const steps = sequence === 0 ? undefined : parseSteps(text);
   if (sequenceOf(steps) !== sequence) throw damaged("catalogue.db", `the steps of ${path}`);

@@ -6,7 +6,7 @@ import { HTTP_IDLE_MS } from "../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
 
 /** A server that listens. */
-export interface Listening {
+export interface ListeningServer {
   readonly port?: number | undefined;
   /** Requests whose answers have not been sent completely. */
   readonly pendingRequests: number;
@@ -15,14 +15,14 @@ export interface Listening {
 }
 
 /** Starts a listener. With `isShared`, other listeners of this user may listen on the same port. */
-type Begin = (port: number, isShared: boolean) => Listening;
+type Begin = (port: number, isShared: boolean) => ListeningServer;
 
 export class HttpListener {
   readonly #runtime: Runtime;
   readonly #begin: Begin;
-  #current: Listening;
+  #current: ListeningServer;
   /** Retired listeners that still have connections. */
-  readonly #retired = new Map<Listening, Cancel>();
+  readonly #retired = new Map<ListeningServer, Cancel>();
 
   /** Throws what `begin` throws. */
   constructor(runtime: Runtime, port: number, isRenewable: boolean, begin: Begin) {
@@ -45,7 +45,7 @@ export class HttpListener {
   }
 
   /** Whether this listener has retired. Then each of its answers must end the connection, so that the client opens a new one. */
-  isRetired(server: Listening): boolean {
+  isRetired(server: ListeningServer): boolean {
     return this.#retired.size > 0 && this.#retired.has(server);
   }
 

@@ -22,7 +22,7 @@ import type { ServerWire, SessionService } from "../session/wire.ts";
 import { answerBulk } from "./bulk-server.ts";
 import { CONTROL_PREFIX, ControlHandler } from "./control.ts";
 import { errorResponse, errorText } from "./errors.ts";
-import { HttpListener, type Listening } from "./listener.ts";
+import { HttpListener, type ListeningServer } from "./listener.ts";
 import { type PollHandler, PollHost } from "./poll-host.ts";
 import { POLL_TARGET } from "./poll-socket.ts";
 import { TlsSniffer } from "./tls-sniffer.ts";
@@ -101,7 +101,7 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
   const answer = traced(runtime.tracer, answering({ ...options, metrics }, controlled, unsent));
   const isMixed = (): boolean => gate?.isMixed ?? false;
   /** Starts one Bun server. `behind` returns the listener that owns it. */
-  const serve = (place: ListenAddress, isSecure: boolean, behind: () => Listening): Bun.Server<SocketData> =>
+  const serve = (place: ListenAddress, isSecure: boolean, behind: () => ListeningServer): Bun.Server<SocketData> =>
     Bun.serve<SocketData>({
       ...place,
       tls: isSecure ? gate && { cert: gate.tls.cert, key: gate.tls.key, secureOptions: TLS_1_3 } : undefined,
@@ -153,9 +153,9 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
       },
     });
   let isSniffing = false;
-  const begin = (port: number, reusePort: boolean): Listening => {
+  const begin = (port: number, reusePort: boolean): ListeningServer => {
     isSniffing = reusePort && isMixed(); // the first listener only takes the port
-    const listening: Listening = isSniffing
+    const listening: ListeningServer = isSniffing
       ? new TlsSniffer({ host, port, serve: (hostname, isSecure) => serve({ hostname, port: 0 }, isSecure, () => listening) })
       : serve({ hostname: host, port, reusePort }, gate !== undefined, () => listening);
     return listening;

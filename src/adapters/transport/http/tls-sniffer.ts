@@ -6,7 +6,7 @@
 import { connect, type Server, type Socket } from "node:net";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import { peekingServer, TLS } from "../first-bytes.ts";
-import type { Listening } from "./listener.ts";
+import type { ListeningServer } from "./listener.ts";
 
 const INNER_HOST = "127.0.0.1";
 
@@ -18,7 +18,7 @@ export interface TlsSnifferOptions {
   readonly serve: (host: string, isSecure: boolean) => Bun.Server<unknown>;
 }
 
-export class TlsSniffer implements Listening {
+export class TlsSniffer implements ListeningServer {
   readonly port: number;
   readonly #front: Server;
   readonly #secure: Bun.Server<unknown>;

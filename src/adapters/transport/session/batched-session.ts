@@ -13,7 +13,6 @@ import type { NodeNumber } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import {
   BATCH_BYTES_MAX,
-  KIB,
   MESSAGE_BYTES_MAX,
   RECONNECT_BASE_MS,
   RECONNECT_MAX_MS,
@@ -29,7 +28,7 @@ import { type PendingCall, PendingCalls } from "./pending-calls.ts";
 import { SessionWatch } from "./watch.ts";
 
 /** Requests in flight on one session. Further ones fail with OVERLOADED at the sender. */
-export const SESSION_IN_FLIGHT_MAX = 64 * KIB;
+export const SESSION_IN_FLIGHT_MAX = 65_536;
 /** A session is silent if a request is unanswered and nothing has arrived for this long. Others are then asked first. */
 export const SILENT_MS = 200;
 /** A request that waits for the disk of a live server may take this much longer than its time limit. */

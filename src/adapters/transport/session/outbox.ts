@@ -2,14 +2,14 @@
  * What a session has yet to send. Calls made in one turn of the event loop go out in one batch. While the connection is
  * congested, they collect into larger batches. Hints wait a moment, so that they can share a batch with a call.
  */
-import { BATCH_BYTES_MAX, KIB } from "../../../core/limits.ts";
+import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Timers } from "../../../core/ports.ts";
 import type { Chosen, Request } from "../../../core/wire/messages.ts";
 import type { SessionConnection } from "./connection.ts";
 import type { PendingCall } from "./pending-calls.ts";
 
 /** Hints about chosen values that wait for a batch. Further ones are dropped, which at worst makes a read slower. */
-const HINTS_MAX = 4 * KIB;
+const HINTS_MAX = 4_096;
 /** How long hints about chosen values wait for a batch. */
 export const HINT_DELAY_MS = 20;
 

@@ -13,7 +13,7 @@ export const SESSION_PING_MS = 100;
 /** If pings are not answered for this long, the session is closed and opened again (a stalled runtime, a frozen peer). */
 export const SESSION_STALL_MS = 4_000;
 
-export interface Watched {
+export interface WatchedSession {
   timedOut(call: PendingCall): QdfsError;
   ping(): void;
   stalled(): void;
@@ -22,7 +22,7 @@ export interface Watched {
 export class SessionWatch {
   readonly #runtime: Runtime;
   readonly #pending: PendingCalls;
-  readonly #watched: Watched;
+  readonly #watched: WatchedSession;
   #heardAtMs = 0;
   /** The earliest time since `heard` at which an answer was due, even if its call was given up since. */
   #owedSinceMs = Number.POSITIVE_INFINITY;
@@ -30,7 +30,7 @@ export class SessionWatch {
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancel: Cancel = () => {};
 
-  constructor(runtime: Runtime, pending: PendingCalls, watched: Watched) {
+  constructor(runtime: Runtime, pending: PendingCalls, watched: WatchedSession) {
     this.#runtime = runtime;
     this.#pending = pending;
     this.#watched = watched;

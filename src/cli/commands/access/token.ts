@@ -13,7 +13,7 @@ import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../.
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
 import { CreateAccountCommand } from "../s3/account-flags.ts";
-import { createKey, keysOf, protectUserSecrets, warnIfRootKey } from "../s3/key.ts";
+import { createKey, openKeyStore, protectUserSecrets, warnIfRootKey } from "../s3/key.ts";
 import { TokenCredentialCommand } from "./token-credential.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
@@ -151,7 +151,7 @@ export const TOKEN_COMMANDS: CommandGroup = {
 
 /** Lists the tokens. A cluster without authentication has only S3 keys. */
 async function tokensOf(client: Client): Promise<readonly ListedAccount[]> {
-  const keys = await keysOf(client);
+  const keys = await openKeyStore(client);
   if (!(await keys.canLimit())) return await keys.list();
   return (await client.accounts()).map((account) => ({ ...account, accessKey: account.s3?.accessKey }));
 }
@@ -159,7 +159,7 @@ async function tokensOf(client: Client): Promise<readonly ListedAccount[]> {
 /** Returns the role that the token had. */
 async function revoke(client: Client, name: string): Promise<Account["role"]> {
   await protectUserSecrets(client, name);
-  const keys = await keysOf(client);
+  const keys = await openKeyStore(client);
   if (await keys.canLimit()) return (await client.removeAccount(name)).role;
   await keys.revoke(name);
   return "writer";

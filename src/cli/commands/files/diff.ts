@@ -14,7 +14,7 @@ import { ClusterSide } from "../../../host/sync/cluster-side.ts";
 import { checksumOfContent, comparisons } from "../../../host/sync/compare.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
-import { Lacks, NO_PROPERTIES, type Properties } from "../../../host/sync/properties.ts";
+import { LackingProperties, NO_PROPERTIES, type Properties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
@@ -68,7 +68,7 @@ export class DiffCommand extends ClientCommand {
   readonly first = Option.String({ name: "A" });
   readonly second = Option.String({ name: "B" });
 
-  readonly #lacks = { a: new Lacks(), b: new Lacks() };
+  readonly #lacks = { a: new LackingProperties(), b: new LackingProperties() };
 
   override async run(output: Output): Promise<Exit> {
     const [a, b] = locationsOf(this.first, this.second);

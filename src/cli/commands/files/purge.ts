@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import type { Purged } from "../../../client/admin/purge.ts";
+import type { PurgeOutcome } from "../../../client/admin/purge.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
@@ -69,7 +69,7 @@ export class PurgeCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const progress = startProgress(output, "purged", "bytes");
       let shownBytes = 0;
-      const onProgress = ({ trashBytes, oldVersionBytes }: Pick<Purged, "trashBytes" | "oldVersionBytes">): void => {
+      const onProgress = ({ trashBytes, oldVersionBytes }: Pick<PurgeOutcome, "trashBytes" | "oldVersionBytes">): void => {
         progress.advance(trashBytes + oldVersionBytes - shownBytes);
         shownBytes = trashBytes + oldVersionBytes;
       };
@@ -98,7 +98,7 @@ function parseBucket(name: string, purged: Path): Path {
 }
 
 /** Describes what the purge kept on purpose, and how to delete that, too. */
-function formatLeft({ lockedVersions, skipped, unfinishedBytes }: Purged, path: Path, uploads: boolean): readonly string[] {
+function formatLeft({ lockedVersions, skipped, unfinishedBytes }: PurgeOutcome, path: Path, uploads: boolean): readonly string[] {
   const lines = skipped.map((bucket) => `skipped, because it has versioning or --keep: ${typedName(bucket)}`);
   if (skipped.length > 0) lines.push("to purge such a bucket, add --versioned BUCKET");
   if (lockedVersions > 0) lines.push(`kept: ${formatMany(lockedVersions, "locked version")}`);

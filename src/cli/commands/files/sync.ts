@@ -8,9 +8,9 @@ import { markerOf } from "../../../core/base/register-name.ts";
 import { nameBelow } from "../../../core/base/relative-path.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mistakes.ts";
-import { type Ignored, ignoredBy } from "../../../host/sync/ignored.ts";
+import { type IgnoreFilter, ignoredBy } from "../../../host/sync/ignored.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
-import { Lacks } from "../../../host/sync/properties.ts";
+import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
@@ -93,7 +93,7 @@ export class SyncCommand extends WriteCommand {
         roots: [...spellingsOf(this.source, source), ...spellingsOf(this.target, target)],
         scan: async (see) => {
           const watching =
-            (isInSource: boolean): Ignored =>
+            (isInSource: boolean): IgnoreFilter =>
             (item) => {
               see(item, isInSource);
               return ignored(item);
@@ -102,7 +102,7 @@ export class SyncCommand extends WriteCommand {
           await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
         },
       });
-      const lacks = new Lacks();
+      const lacks = new LackingProperties();
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
@@ -138,7 +138,7 @@ async function readThrough(side: TreeSide): Promise<void> {
 }
 
 /** @throws QdfsError BAD_USAGE: each sync would copy the copy again, or delete its own source */
-function refuseOverlap(source: Path, target: Path, deletes: boolean, ignored: Ignored): void {
+function refuseOverlap(source: Path, target: Path, deletes: boolean, ignored: IgnoreFilter): void {
   const [outer, inner] = source.length < target.length ? [source, target] : [target, source];
   if (inner === outer || !(outer === ROOT || inner.startsWith(markerOf(outer)))) return;
   const name = nameBelow(outer, inner);

@@ -11,7 +11,7 @@ import type { Output } from "../../output/output.ts";
 
 const POLL_MS = 500;
 /** How long the servers may take to start, elect a leader, and join at their new addresses. */
-const MOVE_MS = 90_000;
+const RENUMBER_TIMEOUT_MS = 90_000;
 
 export class RenumberCommand extends QdfsCommand {
   static override paths = [["renumber"]];
@@ -36,7 +36,7 @@ export class RenumberCommand extends QdfsCommand {
     const { dryRun } = this;
     const record = await findLocalMachine();
     if (record === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "no `qdfs server` with a list runs on this machine");
-    const { findMovedMachines, formatRenames, reportOf } = await import("../../machines/moved-machines.ts");
+    const { findMovedMachines, formatRenames, reportOf } = await import("../../machines/renumber-machines.ts");
     const { waiting, silent } = await findMovedMachines(record);
     for (const former of Object.keys(waiting))
       if ((await reportOf(record, former)) !== undefined)
@@ -72,7 +72,7 @@ async function untilMoved(renames: Readonly<Record<string, string>>): Promise<vo
   ]);
   const runtime = realRuntime("quiet");
   const on = (error: unknown): boolean => isOperatingFailure(error);
-  await retry<void>({ limit: deadline(runtime.clock, MOVE_MS), on, between: () => Bun.sleep(POLL_MS) }, async () => {
+  await retry<void>({ limit: deadline(runtime.clock, RENUMBER_TIMEOUT_MS), on, between: () => Bun.sleep(POLL_MS) }, async () => {
     const token = await findLocalToken();
     if (token === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` has stopped on this machine");
     const client = await connect({ addresses: [token], runtime, cacheDir: null });

@@ -56,7 +56,7 @@ export class DoctorCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     // A machine that waits with a new address looks lost from its old one, and the whole cluster may be unreachable.
-    const moved = await (await import("../../machines/moved-machines.ts")).movedFindings(
+    const moved = await (await import("../../machines/renumber-machines.ts")).movedFindings(
       this.wait === undefined ? this.addresses() : [],
     );
     return await this.#examine(output, filesMax, moved).catch((error: unknown) => {

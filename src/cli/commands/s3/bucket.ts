@@ -1,6 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { formatDuration, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
@@ -133,7 +133,7 @@ class BucketLsCommand extends BucketCommand {
     return await this.withBuckets(undefined, async (buckets, client) => {
       const all = await buckets.list();
       const sizes = new Map<string, SizesByKind>();
-      await several(all, FILES_IN_FLIGHT, async ({ name }) => {
+      await forEachConcurrently(all, FILES_IN_FLIGHT, async ({ name }) => {
         const usage = await usageOf(client, `/${name}`).catch(ignoreFailure);
         if (usage?.reply.incomplete === "") sizes.set(name, usage.sizes);
       });

@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
-import { isMinioVolume } from "../../../host/minio/move-record.ts";
+import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import type { Output } from "../../output/output.ts";
 

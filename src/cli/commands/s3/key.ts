@@ -38,7 +38,7 @@ class KeyCreateCommand extends CreateAccountCommand {
     const [ifSecure, ifOpen] = [this.account(this.role ?? "reader"), this.account(this.role ?? "writer")];
     const pair = this.importedPair();
     const created = await this.withClient(async (client) => {
-      return await createKey(client, (await (await keysOf(client)).canLimit()) ? ifSecure : ifOpen, pair);
+      return await createKey(client, (await (await openKeyStore(client)).canLimit()) ? ifSecure : ifOpen, pair);
     });
     const { name, role, prefixes } = created.account;
     output.notice(
@@ -60,7 +60,7 @@ class KeyLsCommand extends ClientCommand {
   });
 
   override async run(output: Output): Promise<Exit> {
-    printAccounts(output, await this.withClient(async (client) => (await keysOf(client)).list()));
+    printAccounts(output, await this.withClient(async (client) => (await openKeyStore(client)).list()));
     return Exit.DONE;
   }
 }
@@ -82,7 +82,7 @@ class KeyRevokeCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     await this.withClient(async (client) => {
       if (!this.force) await protectUserSecrets(client, this.name);
-      await (await keysOf(client)).revoke(this.name);
+      await (await openKeyStore(client)).revoke(this.name);
     });
     output.notice(`the key ${this.name} is revoked`);
     warnIfRootKey(output, this.name);
@@ -108,7 +108,7 @@ export const KEY_COMMANDS: CommandGroup = {
   ],
 };
 
-export async function keysOf(client: Client): Promise<S3Keys> {
+export async function openKeyStore(client: Client): Promise<S3Keys> {
   const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
   return new S3Keys(client, realRuntime("quiet"));
 }

@@ -10,7 +10,7 @@ import type { Output } from "../../output/output.ts";
 import { printPolicyWarnings } from "../../output/policy-warnings.ts";
 import { keptPolicies } from "../../output/user-changes.ts";
 import { policyRow, printGroups } from "../../output/user-rows.ts";
-import type { Runnable } from "../../parsing/verb.ts";
+import type { RunnableCommand } from "../../parsing/verb.ts";
 
 class UserGroupCommand extends UserCommand {
   static override paths = [["user", "group"]];
@@ -143,7 +143,7 @@ class UserDetachCommand extends AttachmentCommand {
   protected override readonly verb = "detach";
 }
 
-export const PERMISSION_SUBCOMMANDS: readonly Runnable[] = [
+export const PERMISSION_SUBCOMMANDS: readonly RunnableCommand[] = [
   { name: "user group", summary: "show, create, change or remove a group", command: UserGroupCommand },
   { name: "user policy", summary: "show, store or remove a named policy", command: UserPolicyCommand },
   { name: "user attach", summary: "attach policies to a user or a group", command: UserAttachCommand },

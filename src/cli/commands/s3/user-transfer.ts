@@ -11,8 +11,8 @@ import { writeDurably } from "../../../host/local/replace-file.ts";
 import { fileOrStdin, UserCommand, usersOf } from "../../base/user-command.ts";
 import type { Output } from "../../output/output.ts";
 import { printImport, printUnadopted } from "../../output/user-rows.ts";
-import type { Runnable } from "../../parsing/verb.ts";
-import { keysOf } from "./key.ts";
+import type { RunnableCommand } from "../../parsing/verb.ts";
+import { openKeyStore } from "./key.ts";
 
 class UserExportCommand extends UserCommand {
   static override paths = [["user", "export"]];
@@ -34,7 +34,7 @@ class UserExportCommand extends UserCommand {
     const { file } = this;
     const { bytes, keys } = await this.withClient(async (client) => ({
       bytes: await (await usersOf(client)).export(),
-      keys: await (await keysOf(client)).list(),
+      keys: await (await openKeyStore(client)).list(),
     }));
     if (file === "-" || isStandardOutput(file)) await output.bytes(bytes);
     else {
@@ -125,7 +125,7 @@ class UserAdoptCommand extends UserCommand {
   }
 }
 
-export const TRANSFER_SUBCOMMANDS: readonly Runnable[] = [
+export const TRANSFER_SUBCOMMANDS: readonly RunnableCommand[] = [
   { name: "user export", summary: "write all users and their secret keys to a file", command: UserExportCommand },
   { name: "user import", summary: "add the users of another cluster or of MinIO", command: UserImportCommand },
   { name: "user adopt", summary: "review and keep the users after securing a cluster", command: UserAdoptCommand },

@@ -3,7 +3,7 @@ import { addressesIn } from "../../../core/access/token.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { isZone, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
 import { NODE_WEIGHT_MAX, SCRUB_PERIOD_MS, ZONE_CHARS_MAX } from "../../../core/limits.ts";
-import type { Ready } from "../../../host/supervisor/child-protocol.ts";
+import type { ReadyLine } from "../../../host/supervisor/child-protocol.ts";
 import { type Disk, DiskServers } from "../../../host/supervisor/disk-servers.ts";
 import { DEFAULT_SUPERNODE } from "../../base/base-command.ts";
 import { auditOf } from "../../flags/audit-flags.ts";
@@ -21,7 +21,7 @@ import { clusterOfTrial } from "../../serve/other-servers.ts";
 import { loadFiles } from "../../serve/served-files.ts";
 import {
   formatReady,
-  type Listening,
+  type ListenAddresses,
   nthAddress,
   nthPort,
   parseDataDir,
@@ -35,7 +35,7 @@ import { trialDirectoryName } from "../../serve/trial-directory.ts";
 
 const STRIPES_SPEED_MAX = 100;
 
-type FormatMembership = (server: Pick<Ready, "isNew" | "clusterId">) => string;
+type FormatMembership = (server: Pick<ReadyLine, "isNew" | "clusterId">) => string;
 
 export class DataNodeCommand extends ServerCommand {
   static override paths = [["datanode"]];
@@ -171,7 +171,11 @@ export class DataNodeCommand extends ServerCommand {
    * Each DataNode gets the flags of this command, except for its directory, its ports and its share of the memory.
    * @throws QdfsError BAD_USAGE
    */
-  #disks(dataDirs: readonly string[], { port, httpPort, advertise, advertiseHttp }: Listening, memory: string): readonly Disk[] {
+  #disks(
+    dataDirs: readonly string[],
+    { port, httpPort, advertise, advertiseHttp }: ListenAddresses,
+    memory: string,
+  ): readonly Disk[] {
     const twice = dataDirs.find((dir, index) => dataDirs.indexOf(dir) !== index);
     if (twice !== undefined) throw new QdfsError("BAD_USAGE", `--data is given twice for ${twice}`);
     const count = dataDirs.length;

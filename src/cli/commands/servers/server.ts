@@ -4,7 +4,7 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { homeDirectory } from "../../../core/base/home.ts";
 import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
-import { isMinioVolume } from "../../../host/minio/move-record.ts";
+import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
 import { habitualFlag } from "../../flags/options.ts";

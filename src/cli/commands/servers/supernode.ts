@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
-import type { Founded } from "../../../core/access/founding.ts";
+import type { FoundingSecrets } from "../../../core/access/founding.ts";
 import { isSuperNode } from "../../../core/access/server-names.ts";
 import { addressesIn } from "../../../core/access/token.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
@@ -38,7 +38,7 @@ import { storeBesideTrial, trialDirectoryName } from "../../serve/trial-director
 /** The hint printed when a secure cluster restarts, where an address alone is not enough to connect. */
 const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
 
-function formatFounded({ security: { mode, former }, admin, join, recoveryKey }: Founded): string {
+function formatFounded({ security: { mode, former }, admin, join, recoveryKey }: FoundingSecrets): string {
   const isMixed = mode === SecurityMode.MIXED;
   const state = isMixed ? "This cluster can become secure now" : `This cluster ${former ? "has new keys" : "is secure"}`;
   return [

@@ -54,5 +54,3 @@ export function forEachConcurrently<Item>(
 ): Promise<void> {
   return inParallel(items, { count, weight: 0 }, () => 0, work);
 }
-
-export { forEachConcurrently as several };

@@ -19,7 +19,7 @@ export interface RetryPolicy {
 /** The limit for work that must never be dropped, such as a notification. The attempt itself has to notice a shutdown. */
 export const NEVER_GIVE_UP = Number.POSITIVE_INFINITY;
 
-export class Again {
+export class RetrySignal {
   readonly #failure: unknown;
 
   constructor(failure: unknown) {
@@ -32,18 +32,21 @@ export class Again {
 }
 
 /** An attempt returns this to ask for another attempt. If it was the last one, `failure` is thrown. */
-export function again(failure?: unknown): Again {
-  return new Again(failure);
+export function again(failure?: unknown): RetrySignal {
+  return new RetrySignal(failure);
 }
 
 /** Repeats `attempt` until it returns a result, throws an error that the policy does not retry, or reaches the limit. */
-export async function retry<Result>(policy: RetryPolicy, attempt: (tries: number) => Promise<Result | Again>): Promise<Result> {
+export async function retry<Result>(
+  policy: RetryPolicy,
+  attempt: (tries: number) => Promise<Result | RetrySignal>,
+): Promise<Result> {
   const { limit, on, between, exhausted } = policy;
   for (let tries = 1; ; tries += 1) {
     let failure: unknown;
     try {
       const result = await attempt(tries);
-      if (!(result instanceof Again)) return result;
+      if (!(result instanceof RetrySignal)) return result;
       failure = result.failure;
     } catch (error) {
       if (!on?.(error)) throw error;

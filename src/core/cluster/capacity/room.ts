@@ -8,7 +8,7 @@ import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import type { ClusterMap, NodeStatus } from "../../wire/messages.ts";
-import { movesOf, withChangesEnded } from "../map/moves.ts";
+import { movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
 import { deadOf } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
 import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";

@@ -29,7 +29,7 @@ const NODE_ROUNDS_MAX = 300;
 export type PerNode = ReadonlyMap<NodeNumber, number>;
 
 /** How the disks fill with the weights of a map. */
-export interface Filling {
+export interface DiskFill {
   /** The bytes that each DataNode stores for each byte of a large file. */
   readonly shares: PerNode;
   /** The size of the files that fit until the first disk is full. */
@@ -48,7 +48,7 @@ export function withWeights(map: ClusterMap, weightOf: (node: Node) => number): 
 }
 
 /** `sizes`: the result of `weightOfSize` for each member. The map must have at least N members. */
-export function fillingOf(map: ClusterMap, sizes: PerNode): Filling {
+export function fillingOf(map: ClusterMap, sizes: PerNode): DiskFill {
   const shares = sharesOf(map);
   let first = { fitsBytes: Number.POSITIVE_INFINITY, limiting: 0 };
   for (const [limiting, share] of shares) {
@@ -59,7 +59,7 @@ export function fillingOf(map: ClusterMap, sizes: PerNode): Filling {
 }
 
 /** The size of the files that would fit if all disks became full at the same time. */
-export function evenFitBytes({ shares }: Filling, sizes: PerNode): number {
+export function evenFitBytes({ shares }: DiskFill, sizes: PerNode): number {
   return (sum(shares.keys().map((node) => sizes.get(node) ?? 0)) * MIB) / sum(shares.values());
 }
 
@@ -80,7 +80,7 @@ export function fitWeights(map: ClusterMap, sizes: PerNode): ClusterMap {
 }
 
 /** Raises the factors of the DataNodes that got less than their size deserves, and lowers the others. */
-function corrected(corrections: PerNode, filling: Filling, sizes: PerNode): PerNode {
+function corrected(corrections: PerNode, filling: DiskFill, sizes: PerNode): PerNode {
   const evenBytes = evenFitBytes(filling, sizes);
   const factors = filling.shares.entries().map(([node, share]) => {
     const deserved = ((sizes.get(node) ?? 0) * MIB) / evenBytes;

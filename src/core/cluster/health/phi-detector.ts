@@ -27,19 +27,19 @@ const PHI_LATENESS_MS_MAX = 500;
 export const DOWN_AFTER_MS_MAX = PHI_MEAN_MS_MAX + DOWN_PHI * Math.LN10 * PHI_LATENESS_MS_MAX;
 
 /** Statistics of the intervals between a node's heartbeats. */
-interface Usual {
+interface HeartbeatStats {
   readonly meanMs: number;
   readonly latenessMs: number;
 }
 
 /** The default statistics, used until enough heartbeats have arrived. */
-const AS_AGREED: Usual = { meanMs: HEARTBEAT_MS, latenessMs: PHI_LATENESS_MS_MIN };
+const DEFAULT_STATS: HeartbeatStats = { meanMs: HEARTBEAT_MS, latenessMs: PHI_LATENESS_MS_MIN };
 
 export class PhiDetector {
   #heardMs: number;
   /** The latest intervals, oldest first. */
   readonly #intervalsMs: number[] = [];
-  #usual: Usual = AS_AGREED;
+  #stats: HeartbeatStats = DEFAULT_STATS;
 
   /** Starts as if a heartbeat had arrived now. All times here are monotonic. */
   constructor(nowMs: number) {
@@ -64,7 +64,7 @@ export class PhiDetector {
 
   /** The suspicion level; 0: the node is not late. At level p, a heartbeat that is this late still arrives in 1 of 10^p cases. */
   phi(nowMs: number): number {
-    const { meanMs, latenessMs } = this.#usual;
+    const { meanMs, latenessMs } = this.#stats;
     const lateMs = nowMs - this.#heardMs - meanMs;
     return lateMs <= 0 ? 0 : lateMs / (latenessMs * Math.LN10);
   }
@@ -76,7 +76,7 @@ export class PhiDetector {
     if (count < PHI_INTERVALS_MIN) return;
     const mean = this.#intervalsMs.reduce((sum, ms) => sum + ms, 0) / count;
     const variance = this.#intervalsMs.reduce((sum, ms) => sum + (ms - mean) ** 2, 0) / count;
-    this.#usual = {
+    this.#stats = {
       meanMs: Math.min(PHI_MEAN_MS_MAX, Math.max(HEARTBEAT_MS, mean)),
       latenessMs: Math.min(PHI_LATENESS_MS_MAX, Math.max(PHI_LATENESS_MS_MIN, Math.sqrt(variance))),
     };

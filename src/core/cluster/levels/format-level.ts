@@ -5,7 +5,7 @@
  */
 
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
-import { renumbered } from "../map/moves.ts";
+import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { highestLevel } from "./features.ts";
 

@@ -11,7 +11,7 @@ import { nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import type { SuperNodeMember } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
-import { renumbered } from "../map/moves.ts";
+import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { superNodeName } from "../map/supernodes.ts";
 import { highestLevel, levelFor, type StoreFeature } from "./features.ts";

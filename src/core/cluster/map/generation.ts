@@ -17,7 +17,7 @@
  * next change begins with a joint configuration, whose barrier in the set that it leaves meets the followers. So if the
  * followers have not heard of a change, its scan has not ended. The lost SuperNode can only have issued these steps
  * after c: the end of c, or taking it back, if c is joint; then the beginning of another change; then any number of
- * redirections of that change to other replicas (moves.ts), because these wait for nothing. Nothing was chosen in any
+ * redirections of that change to other replicas (rebalance-plan.ts), because these wait for nothing. Nothing was chosen in any
  * of these configurations: the followers meet every W of each set of c, have not adopted them, and never will.
  *
  * **Joint configurations.** The followers must meet both sets of a joint configuration. Two SuperNodes that recover at

@@ -11,7 +11,7 @@
 
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
-import type { Heard } from "../../supernode-ports.ts";
+import type { HeardCommits } from "../../supernode-ports.ts";
 import type { ClusterMap, Run } from "../../wire/messages.ts";
 import { NO_ADDRESS, nodeOf } from "./map.ts";
 
@@ -42,7 +42,7 @@ export type LineageError = "copied" | "older";
 /**
  * What an incarnation in the map says about its disk: the disk has reported at least the count at which the incarnation began.
  */
-export function heardOf(incarnation: Run | null | undefined): Heard | undefined {
+export function heardOf(incarnation: Run | null | undefined): HeardCommits | undefined {
   return incarnation ? { run: incarnation.id, commits: incarnation.from } : undefined;
 }
 
@@ -50,7 +50,7 @@ export function heardOf(incarnation: Run | null | undefined): Heard | undefined 
  * Why the last of these incarnations may not act for the disk; undefined: it may. `heard`: what was last heard of the disk.
  * `incarnations`: oldest first.
  */
-export function validateLineage(heard: Heard | undefined, incarnations: readonly Run[]): LineageError | undefined {
+export function validateLineage(heard: HeardCommits | undefined, incarnations: readonly Run[]): LineageError | undefined {
   if (heard === undefined || heard.run === "") return undefined;
   const at = incarnations.findIndex(({ id }) => id === heard.run);
   // A full list has dropped its first incarnations. The incarnation that was heard may be one of them.

@@ -7,15 +7,15 @@ import { xxHash32 } from "../../base/xxhash.ts";
 import { type ClusterMap, type Configuration, type Node, NodeState } from "../../wire/messages.ts";
 
 /** The part of a map that decides the number of partitions. This number never changes in the life of a cluster. */
-export type Partitioned = Pick<ClusterMap, "partitions">;
+export type PartitionedMap = Pick<ClusterMap, "partitions">;
 
 /** The partition of a register; NaN while none is assigned. Part of the on-disk contract: never change it. */
-export function partitionOf({ partitions }: Partitioned, name: Path): number {
+export function partitionOf({ partitions }: PartitionedMap, name: Path): number {
   return xxHash32(fileOf(name)) % partitions.length;
 }
 
 /** The partition of a chunk. The chunks of one file spread over the cluster. */
-export function chunkPartitionOf({ partitions }: Partitioned, chunk: ChunkId): number {
+export function chunkPartitionOf({ partitions }: PartitionedMap, chunk: ChunkId): number {
   return xxHash32(`chunk ${chunk}`) % partitions.length;
 }
 

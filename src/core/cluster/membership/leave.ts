@@ -13,7 +13,7 @@ import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../.
 import { withoutAccount } from "../accounts.ts";
 import { requireCodeFits } from "../capacity/storage-plan.ts";
 import { isReplica } from "../map/map.ts";
-import { begun, joiningIn, movesOf, redirectsOf } from "../map/moves.ts";
+import { begun, joiningIn, movesOf, redirectsOf } from "../map/rebalance-plan.ts";
 import { SALVAGE_RUNBOOK } from "../map/salvage.ts";
 import { deadOf, losesWrites, placeable, standingOf } from "../map/standing.ts";
 

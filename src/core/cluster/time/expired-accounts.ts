@@ -10,7 +10,10 @@ export function validUntilMs({ untilMs, expired }: Pick<Account, "untilMs" | "ex
   return expired ? LONG_AGO_MS : untilMs;
 }
 
-/** Returns the same map if nothing is to be marked. A cluster with a vote needs no marks: no single clock sets it back. */
+/**
+ * Returns the same map if nothing is to be marked. With three or more machines, one wrong clock cannot revive an expired token,
+ * so none is marked.
+ */
 export function withExpiredMarked(map: ClusterMap, nowMs: number): ClusterMap {
   const isDue = ({ untilMs, expired }: Account): boolean => !expired && untilMs !== 0 && untilMs < nowMs;
   if (!map.accounts?.some(isDue) || hasVote(map)) return map;

@@ -17,7 +17,7 @@ module reader {
     val known = or {
       holders.exists(a => answers.get(a).chosen),
       // A ballot from before the last change may have been chosen with a smaller R (src/core/register/reader.ts). If replicas are
-      // dead, the change skips a configuration number, so no earlier ballot counts (src/core/cluster/map/moves.ts, begun).
+      // dead, the change skips a configuration number, so no earlier ballot counts (rebalance-plan.ts, begun).
       and {
         or {
           configurationOf(best.ballot) >= s.reading.configuration,

@@ -11,7 +11,7 @@ import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
 import { isSelectable } from "../../iam/users/sign-ins.ts";
 import type { FolderGrant } from "../models/grant-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
-import { changedMeanwhile, fieldError, type Sent } from "../requests/fields.ts";
+import { changedMeanwhile, fieldError, type SentFields } from "../requests/fields.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "./grant-statements.ts";
 
 interface WantedGrant {
@@ -23,7 +23,7 @@ interface WantedGrant {
 /** Parses the fields of a form. The bucket must exist, except for the level `none`. @throws QdfsError BAD_USAGE */
 export async function wantedGrant(
   { rights, buckets }: ConsoleRequest,
-  { path: typed = "", level = "read" }: Sent<"path" | "level">,
+  { path: typed = "", level = "read" }: SentFields<"path" | "level">,
 ): Promise<WantedGrant> {
   const path = markerOf(typed.replace(/^\/?/, "/"));
   if (level === "none") return { path, level: undefined };

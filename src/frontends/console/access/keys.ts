@@ -6,13 +6,13 @@ import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDuration } from "../../../core/base/units.ts";
 import { isOpen, isUsersAccount } from "../../../core/cluster/accounts.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { Recent } from "../../buckets/recent.ts";
+import { RecentValues } from "../../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../../iam/keys/s3-keys.ts";
 import { shareLink } from "../../iam/keys/share-link.ts";
 import { createS3Key, requireKeepsUserSecrets } from "../../iam/users/account.ts";
 import { ROOT_USER } from "../../iam/users/changes.ts";
 import { validateBucket } from "../buckets/buckets.ts";
-import type { Keys, Link, NewKey, Sharing, TemporaryKey } from "../models/model.ts";
+import type { Keys, Link, NewKey, SharingEndpoint, TemporaryKey } from "../models/model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { atField } from "../requests/fields.ts";
 
@@ -79,13 +79,13 @@ const KNOWN_MS = 1_000;
 export class OwnKeyWatch {
   readonly #accessKey: string;
   readonly #runtime: Runtime;
-  readonly #looks: Recent<void>;
+  readonly #looks: RecentValues<void>;
   #isRevoked = false;
 
   constructor(accessKey: string, runtime: Runtime) {
     this.#accessKey = accessKey;
     this.#runtime = runtime;
-    this.#looks = new Recent(runtime.clock, KNOWN_MS);
+    this.#looks = new RecentValues(runtime.clock, KNOWN_MS);
   }
 
   /** @throws QdfsError ACCESS_DENIED */
@@ -104,7 +104,7 @@ export class OwnKeyWatch {
   }
 }
 
-export async function sharing(request: UncheckedRequest): Promise<Sharing> {
+export async function sharing(request: UncheckedRequest): Promise<SharingEndpoint> {
   const { gateway } = request;
   if (gateway !== undefined)
     return {

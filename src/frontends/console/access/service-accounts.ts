@@ -8,7 +8,7 @@ import { listingOf } from "../../iam/users/listing.ts";
 import { text } from "../buckets/query.ts";
 import type { ServiceAccountSummary, UserCredentials } from "../models/admin-model.ts";
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
-import { fieldError, fieldsIn, isOn, parseField, type Sent } from "../requests/fields.ts";
+import { fieldError, fieldsIn, isOn, parseField, type SentFields } from "../requests/fields.ts";
 import { setGrantOfKey, wantedGrant } from "./grant-changes.ts";
 import { requireReachedBy } from "./grants.ts";
 import { changeUsers } from "./users.ts";
@@ -52,7 +52,7 @@ function userIn({ query }: ConsoleRequest, owner: Owner): string {
 }
 
 /** A field that is not sent leaves its setting as it is. An empty `ttl` or `policy` removes that limit. */
-function settingsIn(request: ConsoleRequest, sent: Sent<(typeof SETTINGS)[number]>): changes.ServiceAccountSettings {
+function settingsIn(request: ConsoleRequest, sent: SentFields<(typeof SETTINGS)[number]>): changes.ServiceAccountSettings {
   const { name, description, status, ttl, policy } = sent;
   parseField("name", () => changes.checkLabels({ name: name?.trim() ?? "", description: "" }));
   parseField("description", () => changes.checkLabels({ name: "", description: description ?? "" }));

@@ -1,6 +1,6 @@
 /** Edits one rule of a bucket's list of lifecycle or CORS rules, and leaves the others exactly as they are stored. Pure. */
 import type { ShownRule } from "../models/admin-model.ts";
-import { changedMeanwhile, fingerprintOf, type Sent } from "../requests/fields.ts";
+import { changedMeanwhile, fingerprintOf, type SentFields } from "../requests/fields.ts";
 
 export interface RuleForm<Rule> {
   /** The names of the form's fields. */
@@ -10,7 +10,7 @@ export interface RuleForm<Rule> {
    * Applies the fields that were sent to a rule, and keeps the rest of it. `old` is undefined for a new rule.
    * @throws QdfsError BAD_USAGE: S3 would refuse the rule, or the list with it
    */
-  edit(old: Rule | undefined, sent: Sent<string>, others: readonly Rule[]): Rule;
+  edit(old: Rule | undefined, sent: SentFields<string>, others: readonly Rule[]): Rule;
 }
 
 export function shownRules<Rule>(form: RuleForm<Rule>, rules: readonly Rule[]): readonly ShownRule[] {
@@ -18,7 +18,12 @@ export function shownRules<Rule>(form: RuleForm<Rule>, rules: readonly Rule[]): 
 }
 
 /** `seen` is null for a new rule. @throws QdfsError BAD_USAGE, VERSION_DIFFERS */
-export function withRule<Rule>(form: RuleForm<Rule>, rules: readonly Rule[], seen: string | null, sent: Sent<string>): Rule[] {
+export function withRule<Rule>(
+  form: RuleForm<Rule>,
+  rules: readonly Rule[],
+  seen: string | null,
+  sent: SentFields<string>,
+): Rule[] {
   const at = seen === null ? rules.length : indexOf(rules, seen);
   return rules.toSpliced(at, 1, form.edit(rules[at], sent, rules.toSpliced(at, 1)));
 }

@@ -13,7 +13,7 @@ import { keptVersions, lastContent, storedId } from "../../buckets/versions.ts";
 import { requireRestorable } from "../../past/restorable.ts";
 import { PUBLIC_ACL, TAGGING } from "../../s3-protocol/attributes.ts";
 import { isPublicObject } from "../../s3-protocol/canned-acl.ts";
-import type { Removed } from "../models/model.ts";
+import type { RemovalResult } from "../models/model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { isDeletionPermanent } from "../requests/deletion-rules.ts";
 import { inheriting, type Need, onCreation, onObject } from "../requests/needs.ts";
@@ -48,7 +48,7 @@ export async function remove(
   request: Pick<ConsoleRequest, "client" | "buckets" | "runtime" | "by">,
   path: string,
   toTrash: boolean,
-): Promise<ChangeResult & Removed> {
+): Promise<ChangeResult & RemovalResult> {
   const { client, by } = request;
   const current = await client.head(path);
   const isLost = current !== undefined && (await isDeletionPermanent(request, path, current));

@@ -13,7 +13,7 @@ import { type Need, onFolder } from "../requests/needs.ts";
 /** The catalogue is ordered by name. One pass over it finds this many of the newest entries. */
 const SORTED_AT_ONCE = 2 * LIST_PAGE_MAX;
 
-export interface Deleted {
+export interface DeletedEntry {
   readonly entry: ListEntry;
   /** The request with the permission to list the entry's folder. */
   readonly request: ConsoleRequest;
@@ -38,7 +38,7 @@ export class TrashListing {
     this.#folders = folders;
   }
 
-  async *byName(after: string): AsyncGenerator<Deleted, undefined> {
+  async *byName(after: string): AsyncGenerator<DeletedEntry, undefined> {
     const { rights, query, signal } = this.#request;
     for (const folder of this.#folders) {
       const request = await this.#request.permit(toListTrash(folder));
@@ -56,10 +56,10 @@ export class TrashListing {
   }
 
   /** `cursor` is empty, or comes from `timeCursor`. @throws QdfsError BAD_REQUEST */
-  async *newestFirst(cursor: string): AsyncGenerator<Deleted, undefined> {
-    const newestOf = (all: Deleted[]) => all.sort((a, b) => compareByTime(a.entry, b.entry)).slice(0, SORTED_AT_ONCE);
+  async *newestFirst(cursor: string): AsyncGenerator<DeletedEntry, undefined> {
+    const newestOf = (all: DeletedEntry[]) => all.sort((a, b) => compareByTime(a.entry, b.entry)).slice(0, SORTED_AT_ONCE);
     for (let after: Position | undefined = positionOf(cursor); after !== undefined; ) {
-      let found: Deleted[] = [];
+      let found: DeletedEntry[] = [];
       for await (const deleted of this.byName("")) {
         if (compareByTime(deleted.entry, after) > 0) found.push(deleted);
         if (found.length === 2 * SORTED_AT_ONCE) found = newestOf(found);

@@ -8,7 +8,7 @@ import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import { moveOf } from "../../../core/wire/move-record.ts";
+import { moveOf } from "../../../core/wire/rename-record.ts";
 import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
@@ -18,7 +18,7 @@ import { isVisibleInTrash } from "../requests/hidden-versions.ts";
 import { onObject } from "../requests/needs.ts";
 import type { Page } from "./files.ts";
 import { trashEntry } from "./trash-entry.ts";
-import { type Deleted, TrashListing, timeCursor } from "./trash-listing.ts";
+import { type DeletedEntry, TrashListing, timeCursor } from "./trash-listing.ts";
 
 /**
  * A page of the deleted files below a folder that the caller may see. The query can have `newestFirst`, and for operators
@@ -27,7 +27,7 @@ import { type Deleted, TrashListing, timeCursor } from "./trash-listing.ts";
 export async function trash(request: UncheckedRequest, path: string, { after, limit }: Page): Promise<TrashPage> {
   const listing = await TrashListing.of(request, path);
   const isByTime = request.query.has("newestFirst");
-  const found: Deleted[] = [];
+  const found: DeletedEntry[] = [];
   for await (const deleted of isByTime ? listing.newestFirst(after) : listing.byName(after)) {
     if (request.rights.isOperator || (await isVisibleInTrash(deleted.request, deleted.entry))) found.push(deleted);
     if (found.length > limit || request.signal.aborted) break;

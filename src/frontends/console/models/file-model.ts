@@ -66,7 +66,7 @@ export interface FileDetails {
   /** How `GET /api/view` shows the file. Null if it does not. */
   readonly media: "image" | "video" | "audio" | "pdf" | null;
   /** See OverwriteCheck. */
-  readonly isLostForGood: boolean;
+  readonly isPermanentlyLost: boolean;
   readonly mayTag: boolean;
   /** Whether the bucket has object lock, and the caller may switch the legal hold. */
   readonly mayHold: boolean;
@@ -91,7 +91,7 @@ export interface Outcome {
   readonly failure?: string;
   /** True if the change may have been made in spite of the failure. */
   readonly isUnknown?: boolean;
-  /** For a deletion, as in Removed. */
+  /** For a deletion, as in RemovalResult. */
   readonly isInTrash?: boolean | null;
 }
 

@@ -210,11 +210,11 @@ export interface FileCopies {
 export interface OverwriteCheck {
   readonly exists: boolean;
   /** The file exists, and its content would or might be lost permanently if it were deleted or replaced. */
-  readonly isLostForGood: boolean;
+  readonly isPermanentlyLost: boolean;
 }
 
 /** A part of the answer to `POST /api/remove`. */
-export interface Removed {
+export interface RemovalResult {
   /** Whether the deleted file can be restored. Null if the cluster could not tell. */
   readonly isInTrash: boolean | null;
 }
@@ -349,7 +349,7 @@ export interface NewKey {
 }
 
 /** The answer to `GET /api/sharing`: the S3 endpoint and region for presigned links, as far as the server knows them. */
-export interface Sharing {
+export interface SharingEndpoint {
   readonly endpoint: string | null;
   readonly region: string | null;
   /** True if the user must enter an S3 key to sign a link, because the server has none of theirs. */

@@ -13,13 +13,13 @@ import { recordForm } from "./logged-change.ts";
 /** Enough for the largest policy document, even if JSON escapes each of its characters. */
 const FORM_BYTES_MAX = 256 * 1024;
 
-export type Sent<Name extends string> = Readonly<Partial<Record<Name, string>>>;
+export type SentFields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
 
 /** The body is a JSON object of strings. Each field is optional. @throws QdfsError BAD_REQUEST, also for an unknown field */
 export async function fieldsIn<Name extends string>(
   { body, record }: Pick<ConsoleRequest, "body" | "record">,
   names: readonly Name[],
-): Promise<Sent<Name>> {
+): Promise<SentFields<Name>> {
   const pieces: Buffer[] = [];
   let sizeBytes = 0;
   for await (const piece of body) {
@@ -31,7 +31,7 @@ export async function fieldsIn<Name extends string>(
   const result = v.safeParse(schema, Buffer.concat(pieces).toString() || "{}");
   if (result.success) {
     recordForm(record, result.output);
-    return result.output as Sent<Name>;
+    return result.output as SentFields<Name>;
   }
   throw new QdfsError("BAD_REQUEST", `The body must be a JSON object of strings, with these fields at most: ${names.join(", ")}`);
 }

@@ -11,12 +11,12 @@ import { idOf, keptVersions, NULL } from "../../buckets/versions.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../../iam/condition-values.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
-import { MovedOutOfReach, refuseMovedAway } from "../../iam/moved-away.ts";
 import { permissionFor, type RequiredPermission } from "../../iam/needs.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { isRead } from "../../iam/policy/actions.ts";
 import { bindsCaller } from "../../iam/policy/decide.ts";
 import { type Grant, mayCreateAnyBucket, mayHold, type UserRights } from "../../iam/policy/user-rights.ts";
+import { MovedOutOfReachError, refuseMovedAway } from "../../iam/rename-rights.ts";
 import { type KnownUser, UserDirectory } from "../../iam/user-directory.ts";
 import type { Change } from "../../iam/users/changes.ts";
 import { encryptionHeaders } from "../../s3/gateway/encryption.ts";
@@ -108,7 +108,7 @@ export class SignedInUser implements Principal {
   /** If the authorizer refuses the work, the error is worded for a person. */
   #plainly<Result>(need: Need, work: Promise<Result>): Promise<Result> {
     return work.catch(async (error: unknown) => {
-      throw isDenial(error) && !(error instanceof MovedOutOfReach) ? await plainRefusal(this.rights, need, error) : error;
+      throw isDenial(error) && !(error instanceof MovedOutOfReachError) ? await plainRefusal(this.rights, need, error) : error;
     });
   }
 

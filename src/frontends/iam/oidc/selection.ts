@@ -7,7 +7,7 @@ import { policyNamed } from "../users/named-policies.ts";
 import { configuredPolicies } from "../users/sign-ins.ts";
 import { commaList, type ProviderConfig, type TokenClaims } from "./config.ts";
 import { unverifiedClaims } from "./email.ts";
-import { type Withheld, whyWithheld } from "./session-claims.ts";
+import { type WithheldClaims, whyWithheld } from "./session-claims.ts";
 import type { SignIn } from "./session-token.ts";
 import { describeClaims, shown } from "./token.ts";
 
@@ -83,7 +83,7 @@ export function requirePolicies(
 }
 
 /** The refusal of a token that selects no policy that exists. */
-export function noPolicy(config: ProviderConfig, claims: TokenClaims, withheld: Withheld): S3Error {
+export function noPolicy(config: ProviderConfig, claims: TokenClaims, withheld: WithheldClaims): S3Error {
   const { name, policyClaim, grants, hasButton, usesUserInfo } = config;
   const { selected } = selectionOf(config, claims);
   const reasons = [

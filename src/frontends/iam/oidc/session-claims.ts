@@ -24,7 +24,7 @@ export const SessionClaims = v.object({
   outcomes: v.optional(v.array(v.tuple([v.string(), v.boolean()]))),
 });
 export type SessionClaims = Readonly<v.InferOutput<typeof SessionClaims>>;
-export type Withheld = NonNullable<SessionClaims["withheld"]>;
+export type WithheldClaims = NonNullable<SessionClaims["withheld"]>;
 
 const REASONS = {
   token: "the provider has left it out of the token, as Entra ID does with more than 200 groups",
@@ -45,13 +45,13 @@ export interface Scopes {
 }
 
 /** Those of the claims at `paths` whose true values the token does not show. */
-export function withheldClaims(token: TokenClaims, paths: readonly string[], scopes: Scopes | undefined): Withheld {
+export function withheldClaims(token: TokenClaims, paths: readonly string[], scopes: Scopes | undefined): WithheldClaims {
   // Where a token must fit into a URL, Entra ID sends `hasgroups` instead of an entry in `_claim_names`.
   const listed = [...Object.keys(token._claim_names ?? {}), ...(isTrue(token.hasgroups) ? ["groups"] : [])];
   const unverified = unverifiedClaims(token).map(lowerCase);
   const isSent = (name: string): boolean => claimsAt(token, name, lowerCase).some((value) => value !== null);
   const hasValues = (name: string): boolean => claimsAt(token, name, lowerCase).flatMap(valuesIn).length > 0;
-  return [...new Set(paths.map(lowerCase))].flatMap((path): Withheld => {
+  return [...new Set(paths.map(lowerCase))].flatMap((path): WithheldClaims => {
     const isAmong = (names: readonly string[], has: (name: string) => boolean): boolean =>
       names.map(lowerCase).some((name) => isBelow(path, name) && !has(name) && !has(path));
     if (unverified.includes(path)) return [[path, "address"]];
@@ -60,7 +60,7 @@ export function withheldClaims(token: TokenClaims, paths: readonly string[], sco
 }
 
 /** Undefined: the claim has not been withheld. */
-export function whyWithheld(withheld: Withheld | undefined, path: string): string | undefined {
+export function whyWithheld(withheld: WithheldClaims | undefined, path: string): string | undefined {
   const cause = withheld?.find(([name]) => name === lowerCase(path))?.[1];
   return cause && REASONS[cause];
 }
@@ -69,7 +69,7 @@ export function whyWithheld(withheld: Withheld | undefined, path: string): strin
 export function sessionClaims(
   token: TokenClaims,
   used: readonly string[],
-  withheld: Withheld,
+  withheld: WithheldClaims,
   isFromMinio: boolean,
   scopes: Scopes | undefined,
 ): SessionClaims {

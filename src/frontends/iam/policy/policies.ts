@@ -22,7 +22,7 @@ import { isUserAuthor } from "../../../core/cluster/user-authors.ts";
 import { SETTINGS_KNOWN_MS } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
-import { Recent } from "../../buckets/recent.ts";
+import { RecentValues } from "../../buckets/recent.ts";
 import { unchanged } from "../../buckets/unchanged.ts";
 import { storedId } from "../../buckets/versions.ts";
 import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
@@ -124,14 +124,14 @@ export class Policies {
   readonly #client: Client;
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly #buckets: Buckets;
-  readonly #known: Recent<StoredPolicy | undefined>;
+  readonly #known: RecentValues<StoredPolicy | undefined>;
   readonly #parsed = new BoundedCache<string, StoredPolicy>(PARSED_MAX);
 
   constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers" | "random">, buckets: Buckets) {
     this.#client = client;
     this.#runtime = runtime;
     this.#buckets = buckets;
-    this.#known = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
+    this.#known = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
   }
 
   /** The bucket's policy, cached for a second. Never needs the SuperNode. @throws QdfsError CORRUPT, rather than miss a Deny */

@@ -22,13 +22,13 @@ import { BUILT_IN_POLICIES, checkPolicy, isSamePolicy, policyNamed } from "./nam
 import { hasEarlierReading, withReview } from "./reviewed-policies.ts";
 import { UsersError } from "./users-error.ts";
 
-export interface Merged extends UserImportResult {
+export interface MergedUsers extends UserImportResult {
   /** The very argument `target` if nothing is new. */
   readonly users: Users;
 }
 
 /** @throws UsersError LimitExceeded */
-export function mergeUsers(target: Users, source: Users, context: ChangeContext): Merged {
+export function mergeUsers(target: Users, source: Users, context: ChangeContext): MergedUsers {
   return new Merge(target, source, context).run();
 }
 
@@ -50,7 +50,7 @@ class Merge {
     };
   }
 
-  run(): Merged {
+  run(): MergedUsers {
     const [source, target, result] = [this.#source, this.#target, this.#result];
     const attached = new Set([...source.users.values(), ...source.groups.values()].flatMap((holder) => holder.policies));
     const builtIn = [...BUILT_IN_POLICIES].filter(([name]) => attached.has(name));
@@ -65,7 +65,7 @@ class Merge {
     for (const name of groups) this.#addMembers(name, source.groups.get(name)?.members.filter((one) => users.has(one)) ?? []);
     this.#addEach("service account", source.serviceAccounts, (account) => this.#addServiceAccount(account, users));
     this.#addLocks();
-    const count = (kind: keyof Merged["added"]): number => {
+    const count = (kind: keyof MergedUsers["added"]): number => {
       if (result[kind].size <= USERS_MAX) return result[kind].size - target[kind].size;
       throw new UsersError("LimitExceeded", `a cluster can have at most ${USERS_MAX} users, and as many of each other kind`);
     };

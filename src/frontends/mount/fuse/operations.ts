@@ -1,6 +1,6 @@
 /** Turns each request of the kernel into calls of the FileSystem, and their results into a reply. */
 import { MountError } from "../errors.ts";
-import type { Closer, FileSystem, HandleId, Kernel, NodeId, Opened, OpenFlags, Stat } from "../types.ts";
+import type { Closer, FileSystem, HandleId, Kernel, NodeId, OpenedHandle, OpenFlags, Stat } from "../types.ts";
 import { LockOperations } from "./locks.ts";
 import {
   encodeAttributes,
@@ -242,7 +242,7 @@ export class Operations {
     if (sizeBytes > stat.sizeBytes) await this.#files.setAttributes(request.node, { sizeBytes }, request.i64(0));
   }
 
-  #encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
+  #encodeFile({ handle, keepsPages }: OpenedHandle, { writes, appends }: OpenFlags): Buffer {
     // Appends bypass the page cache, because the kernel does not know at which offset they will be stored.
     if (appends) this.#uncached.add(handle);
     const direct = appends ? OpenAs.DIRECT_IO : 0;

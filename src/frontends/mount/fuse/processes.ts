@@ -7,7 +7,7 @@ import { access, readdir, readFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { realTimers } from "../../../adapters/runtime/runtime.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
-import { type Closed, UNKNOWN_PID } from "../types.ts";
+import { type ClosingDescriptor, UNKNOWN_PID } from "../types.ts";
 import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
@@ -78,7 +78,7 @@ async function isOtherProcess(pid: number, thread: number): Promise<boolean> {
  * Whether a related process still has the file open: the opener, the closer, their descendants, or the closer's parent. A parent
  * may close its descriptor before its child writes.
  */
-async function hasRelativeOpen(closer: number, closed: Closed, mount: Mount): Promise<boolean> {
+async function hasRelativeOpen(closer: number, closed: ClosingDescriptor, mount: Mount): Promise<boolean> {
   const { opener } = closed;
   const relatives = new Set([opener, closer]);
   for (const pid of relatives) {
@@ -95,7 +95,7 @@ function fieldOf(text: string, name: string): string | undefined {
   return new RegExp(`^${name}:\\s*(\\w+)`, "m").exec(text)?.[1];
 }
 
-async function hasOpen(pid: number, { inode, appends }: Closed, mount: Mount): Promise<boolean> {
+async function hasOpen(pid: number, { inode, appends }: ClosingDescriptor, mount: Mount): Promise<boolean> {
   const descriptors = (await numbersIn(pid, "fdinfo")).sort((a, b) => a - b).slice(0, DESCRIPTORS_MAX);
   const describe = (descriptor: number) => read(pid, `fdinfo/${descriptor}`);
   for (let at = 0; at < descriptors.length; at += DESCRIPTORS_AT_ONCE) {

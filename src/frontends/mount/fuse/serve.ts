@@ -14,7 +14,7 @@ import { Session } from "./session.ts";
 /** A reply with more buffers than this is concatenated, instead of being sent with writev. */
 const PARTS_MAX = 16;
 
-export interface Served {
+export interface ServedMount {
   /** Resolves when the file system is unmounted and no program has a file open in it. */
   readonly gone: Promise<void>;
   /** Files that are still open are served until the process ends. @throws QdfsError LOCAL_FILE */
@@ -22,7 +22,12 @@ export interface Served {
 }
 
 /** Resolves when programs can use the mount. `notices` are those that `files` was given. @throws QdfsError LOCAL_FILE */
-export async function serveFuse(files: FileSystem, notices: Notices, runtime: Runtime, options: AttachOptions): Promise<Served> {
+export async function serveFuse(
+  files: FileSystem,
+  notices: Notices,
+  runtime: Runtime,
+  options: AttachOptions,
+): Promise<ServedMount> {
   const { point } = options;
   const device = await attach(options);
   const mounted = mountAt(point);

@@ -9,10 +9,10 @@ import { RACE_ATTEMPTS_MAX } from "../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { fileIdOf } from "../../../core/register/file-id.ts";
 import { isLive } from "../../../core/register/head.ts";
-import { type Holding, rivalsIn } from "../../../core/register/leases.ts";
+import { type LeaseHold, rivalsIn } from "../../../core/register/leases.ts";
 import type { Evicted, Head, Lease } from "../../../core/wire/messages.ts";
 
-export type Terms = Holding & Pick<Lease, "waiting">;
+export type Terms = LeaseHold & Pick<Lease, "waiting">;
 export const NO_LOCKS: Terms = { sole: false, mapped: false, waiting: false, locks: [] };
 export const SOLE: Terms = { ...NO_LOCKS, sole: true };
 export const SOLE_MAPPED: Terms = { ...SOLE, mapped: true };

@@ -113,7 +113,7 @@ export interface GatewayAuthority {
 }
 
 /** A request as the HTTP server received it. */
-export interface Incoming {
+export interface IncomingRequest {
   readonly method: string;
   readonly target: string;
   /** The IP address at the other end of the connection. */
@@ -199,7 +199,7 @@ export class Gateway {
   }
 
   /** Handles one request. Never rejects: failures become error responses. */
-  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: Incoming): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: IncomingRequest): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = async (error: unknown): Promise<S3Response> => {
       const thrown = await this.#owners.errorFor(error);
@@ -283,7 +283,7 @@ export class Gateway {
     request: S3Request,
     source: AsyncIterable<Uint8Array>,
     peer: Omit<Origin, "isSecure">,
-    { memory, record, onAccepted }: Pick<Incoming, "memory" | "record" | "onAccepted">,
+    { memory, record, onAccepted }: Pick<IncomingRequest, "memory" | "record" | "onAccepted">,
   ): Promise<S3Response> {
     const { runtime, region, configuredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
@@ -354,7 +354,7 @@ export class Gateway {
     peer: Omit<Origin, "isSecure">,
     requestId: string,
     record: RequestRecord | undefined,
-    onAccepted: Incoming["onAccepted"],
+    onAccepted: IncomingRequest["onAccepted"],
   ): Promise<Answer> {
     if (record !== undefined) record.api = "admin";
     const { method, path } = request;
@@ -447,7 +447,7 @@ type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthoriz
   /** Looks the key or session of the request up again. */
   identifyAgain(): Promise<Identified>;
   readonly memory: Reservation | undefined;
-  readonly onAccepted: Incoming["onAccepted"];
+  readonly onAccepted: IncomingRequest["onAccepted"];
 };
 
 /** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */

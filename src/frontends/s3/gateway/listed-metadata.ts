@@ -5,8 +5,8 @@
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { keptVersions } from "../../buckets/versions.ts";
-import { isMovedOutOfReach } from "../../iam/moved-away.ts";
 import { type OperationRequest, permissionFor } from "../../iam/needs.ts";
+import { isMovedOutOfReach } from "../../iam/rename-rights.ts";
 import { headersOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
 import { nameOf } from "../../s3-protocol/target.ts";
 import { isTrue } from "../../s3-protocol/values.ts";

@@ -19,7 +19,7 @@ import { asS3Error, invalidValue, refused, S3Error } from "../../s3-protocol/s3-
 import { minioRecordOf } from "../webhooks/minio-record.ts";
 import { eventNameOf, isFetchedFromMinio, type ObjectChange, storedVersionOf } from "../webhooks/notification.ts";
 import type { Call, S3Response } from "./call.ts";
-import type { Listener, Read } from "./listeners.ts";
+import type { Listener, ReadEvent } from "./listeners.ts";
 
 /**
  * Events that `mc` subscribes to but that are never sent: qdfs has no bucket replication or storage tiers, and the stream ends
@@ -116,7 +116,7 @@ async function* lines(
 }
 
 /** The JSON line for an event. Undefined if the listener did not subscribe to the event, or is not allowed to see it. */
-async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): Promise<string | undefined> {
+async function lineOf(call: Call, filter: Filter, happened: WatchEvent | ReadEvent): Promise<string | undefined> {
   if (happened.kind === "gap") return lineOfGap(happened.gap);
   if (happened.kind === "position") return undefined;
   const { bucket } = call.request;

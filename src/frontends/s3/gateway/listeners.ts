@@ -13,7 +13,7 @@ const LISTENERS_MAX = 256;
 /** Queue limit per listener. Further read events are dropped, and the listener is told about the gap. */
 const READS_MAX = 1_000;
 
-export interface Read extends ObjectRead {
+export interface ReadEvent extends ObjectRead {
   readonly kind: "read";
   /** Undefined: the request named no version. */
   readonly versionId: string | undefined;
@@ -22,7 +22,7 @@ export interface Read extends ObjectRead {
 export type ListenerNews =
   /** The buckets whose reads the listeners of this gateway want. */
   | { readonly kind: "listening"; readonly gateway: number; readonly buckets: readonly string[] }
-  | { readonly kind: "read"; readonly bucket: string; readonly read: Read }
+  | { readonly kind: "read"; readonly bucket: string; readonly read: ReadEvent }
   /** Reads were not passed on, because a gateway did not keep up. */
   | { readonly kind: "readsLost" };
 
@@ -71,7 +71,7 @@ export class Listeners {
     await this.#others?.tell({ kind: "listening", gateway: this.#others.number, buckets });
   }
 
-  noteRead(bucket: string, read: Read): void {
+  noteRead(bucket: string, read: ReadEvent): void {
     this.#report(bucket, read);
     if (this.#wantedElsewhere.size > 0 && this.#wantedElsewhere.values().some((buckets) => buckets.includes(bucket)))
       void this.#others?.tell({ kind: "read", bucket, read });
@@ -85,7 +85,7 @@ export class Listeners {
     else this.#wantedElsewhere.delete(news.gateway);
   }
 
-  #report(bucket: string, read: Read): void {
+  #report(bucket: string, read: ReadEvent): void {
     for (const [listener, wanted] of this.#all) if (wanted === bucket) listener.noteRead(read);
   }
 
@@ -100,14 +100,14 @@ export class Listener {
   readonly #timers: Timers;
   readonly #closed = new AbortController();
   readonly signal = this.#closed.signal;
-  readonly #waiting: (WatchEvent | Read)[] = [];
+  readonly #waiting: (WatchEvent | ReadEvent)[] = [];
   #wake = (): void => {};
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
-  noteRead(read: Read): void {
+  noteRead(read: ReadEvent): void {
     if (this.#waiting.length < READS_MAX) this.#waiting.push(read);
     else this.noteGap("the listener is too slow");
     this.#wake();
@@ -127,7 +127,10 @@ export class Listener {
    * Yields changes and reads as they happen, and undefined every `pingMs`, until the listener is closed. The next change is
    * fetched only when the last one has been consumed. Rejects as `changes` does.
    */
-  async *merged(changes: AsyncIterator<WatchEvent>, pingMs: number): AsyncGenerator<WatchEvent | Read | undefined, undefined> {
+  async *merged(
+    changes: AsyncIterator<WatchEvent>,
+    pingMs: number,
+  ): AsyncGenerator<WatchEvent | ReadEvent | undefined, undefined> {
     let failure: { readonly error: unknown } | undefined;
     let fetched: WatchEvent | undefined;
     const fetchChange = (): void => {

@@ -7,7 +7,7 @@ import type { S3Request } from "../../s3-protocol/request.ts";
 import { asS3Error } from "../../s3-protocol/s3-error.ts";
 import type { S3Response } from "./call.ts";
 import { isSelector, namesOperation } from "./operations.ts";
-import { type Read, serveWebsite, withIndex } from "./website.ts";
+import { type ObjectReader, serveWebsite, withIndex } from "./website.ts";
 
 /** With one of these parameters, a request for the root of a bucket may be either a listing or a web page. */
 const LISTING = ["prefix", "delimiter", "marker", "max-keys"];
@@ -25,7 +25,7 @@ export async function servePage(
   request: S3Request,
   { website, publicRead = false }: Partial<BucketSettings>,
   endpoint: string,
-  read: Read,
+  read: ObjectReader,
 ): Promise<S3Response> {
   const plain = { ...request, query: new Map<string, string>(), repeated: [], hasInvalidQuery: false };
   const page = () => (website === undefined ? read(withIndex(plain)) : serveWebsite(website, plain, endpoint, read));

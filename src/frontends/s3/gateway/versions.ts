@@ -4,7 +4,7 @@ import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
 import { hasBegun, idOf, keptVersions, NULL, storedId } from "../../buckets/versions.ts";
-import { refuseMovedAway } from "../../iam/moved-away.ts";
+import { refuseMovedAway } from "../../iam/rename-rights.ts";
 import { refuseLeftOut, storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
 import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";

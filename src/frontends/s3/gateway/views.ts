@@ -9,7 +9,7 @@ import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { type Exactness, exactnessAt, type WindowClocks } from "../../../core/cluster/retention/window.ts";
 import { SETTINGS_KNOWN_MS } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { Recent } from "../../buckets/recent.ts";
+import { RecentValues } from "../../buckets/recent.ts";
 import { NULL } from "../../buckets/versions.ts";
 import { isViewName, parseViewName, type View } from "../../buckets/view-name.ts";
 import { Windows } from "../../buckets/windows.ts";
@@ -44,8 +44,8 @@ export function headersOfView(headers: Readonly<Record<string, string>>): Readon
 export class Views {
   readonly #access: ClusterAccess;
   readonly #windows: Windows;
-  readonly #existing: Recent<boolean>;
-  readonly #clocks: Recent<WindowClocks>;
+  readonly #existing: RecentValues<boolean>;
+  readonly #clocks: RecentValues<WindowClocks>;
   readonly #clock: Runtime["clock"];
   #lastAnswer: { readonly clocks: WindowClocks; readonly untilMs: number } | undefined;
 
@@ -54,8 +54,8 @@ export class Views {
     this.#access = access;
     this.#clock = runtime.clock;
     this.#windows = new Windows(access.client, runtime, access.buckets);
-    this.#existing = new Recent(runtime.clock, SETTINGS_KNOWN_MS, access.client.cacheGroup);
-    this.#clocks = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#existing = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS, access.client.cacheGroup);
+    this.#clocks = new RecentValues(runtime.clock, SETTINGS_KNOWN_MS);
   }
 
   /** Replaces the name of a view with its bucket and time. @throws S3Error AccessDenied, InvalidArgument, InvalidBucketName */

@@ -21,7 +21,7 @@ export const WEBSITE: XmlShape = xmlShape(`WebsiteConfiguration(IndexDocument(Su
   RedirectAllRequestsTo(HostName Protocol) RoutingRules(RoutingRule*(Condition(KeyPrefixEquals HttpErrorCodeReturnedEquals)
   Redirect(HostName Protocol HttpRedirectCode ReplaceKeyPrefixWith ReplaceKeyWith))))`);
 
-export type Read = (request: S3Request) => Promise<S3Response>;
+export type ObjectReader = (request: S3Request) => Promise<S3Response>;
 
 /** Maps a request for a folder to the folder's index document. */
 export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3Request {
@@ -29,7 +29,12 @@ export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3
 }
 
 /** `endpoint`: `http://HOST[:PORT]`, as the client knows the gateway. `read` carries out a GetObject or HeadObject. */
-export async function serveWebsite(website: Website, request: S3Request, endpoint: string, read: Read): Promise<S3Response> {
+export async function serveWebsite(
+  website: Website,
+  request: S3Request,
+  endpoint: string,
+  read: ObjectReader,
+): Promise<S3Response> {
   const { bucket, key, path } = request;
   const { index = INDEX_DEFAULT, errorKey, redirectAll, rules } = website;
   // In a virtual-hosted-style request, the path does not contain the bucket.

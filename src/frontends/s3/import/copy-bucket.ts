@@ -12,11 +12,11 @@ import { oneLine } from "../../../core/base/text.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
 import { Windows } from "../../buckets/windows.ts";
+import type { SourceBucket } from "../../s3-client/source.ts";
 import { timeOf } from "./matching.ts";
 import { type CopyOptions, copyVersion, missingVersions } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
 import { type Keep, type PolicyAuthor, SettingsImport } from "./settings.ts";
-import type { SourceBucket } from "./source.ts";
 import { whyUnlisted } from "./unlisted.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */

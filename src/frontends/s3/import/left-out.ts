@@ -17,11 +17,11 @@ import { Buckets } from "../../buckets/buckets.ts";
 import { LeftOutRecord } from "../../buckets/left-out.ts";
 import { NULL } from "../../buckets/versions.ts";
 import { Windows } from "../../buckets/windows.ts";
+import { parseEtag, type RemoteObject } from "../../s3-client/listing.ts";
+import type { RemoteBucket } from "../../s3-client/remote-bucket.ts";
 import { formatOrigin } from "../../s3-protocol/attributes.ts";
 import { BOUNDS, type ImportContext, type Source, weigh } from "./copy-bucket.ts";
-import { parseEtag, type RemoteObject } from "./listing.ts";
 import { copyVersion } from "./objects.ts";
-import type { RemoteBucket } from "./remote-bucket.ts";
 import { unseenLocks } from "./settings.ts";
 
 /** MinIO reads a whole directory to list one key. So if the record has more keys than this, the bucket is listed once instead. */

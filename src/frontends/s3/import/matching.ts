@@ -5,8 +5,8 @@
 
 import type { FileVersion } from "../../../client/types.ts";
 import { NULL, ownId, storedId } from "../../buckets/versions.ts";
+import type { RemoteObject } from "../../s3-client/listing.ts";
 import { etagOf, formatOrigin, type Origin, originsIn, UPLOAD } from "../../s3-protocol/attributes.ts";
-import type { RemoteObject } from "./listing.ts";
 
 /** Returns the index of the source's version that is the same as a stored one, or -1. */
 export type Matcher = (stored: FileVersion | undefined) => number;
@@ -71,7 +71,7 @@ function namesOf(origins: readonly Partial<Origin>[]): readonly (string | number
   return [...ids, ...origins.flatMap((origin) => timeOf(origin) ?? [])];
 }
 
-export interface Unseen {
+export interface UnseenVersions {
   /** The source's versions and delete markers after the last one that is stored, oldest first. */
   readonly later: readonly RemoteObject[];
   /** The current stored version is the source's current one. */
@@ -79,7 +79,11 @@ export interface Unseen {
 }
 
 /** `versions`: those of the source, oldest first. `stored`: newest first, at least down to the first that matches. */
-export function unseenVersions(versions: readonly RemoteObject[], stored: readonly FileVersion[], indexOf: Matcher): Unseen {
+export function unseenVersions(
+  versions: readonly RemoteObject[],
+  stored: readonly FileVersion[],
+  indexOf: Matcher,
+): UnseenVersions {
   const [top] = stored;
   const matched = stored.map(indexOf).find((at) => at !== -1) ?? -1;
   // Delete markers have no origin, so those after the match are counted.

@@ -8,14 +8,14 @@ import { assert, codeOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { storedVersions } from "../../buckets/versions.ts";
+import { wrongAnswer } from "../../s3-client/connection.ts";
+import type { RemoteObject } from "../../s3-client/listing.ts";
+import type { OpenedObject, SourceBucket } from "../../s3-client/source.ts";
 import { ORIGINS, originHeaders, parseOrigins, TAGGING, UPLOAD } from "../../s3-protocol/attributes.ts";
 import { hashed } from "../../s3-protocol/checksums.ts";
 import { importedAttributes } from "./attributes.ts";
-import { wrongAnswer } from "./connection.ts";
-import type { RemoteObject } from "./listing.ts";
 import { inOnePart, isCopy, type Matcher, matcher, timeOf, unseenVersions } from "./matching.ts";
 import type { Pair } from "./pairing.ts";
-import type { OpenedObject, SourceBucket } from "./source.ts";
 
 async function currentFile(
   client: Client,

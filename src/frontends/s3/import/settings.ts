@@ -21,13 +21,13 @@ import { EVERYBODY, type Policy, parsePolicy, type Statement, writtenConditions 
 import { Policies } from "../../iam/policy/policies.ts";
 import { isWiderThanInMinio } from "../../iam/policy/spellings.ts";
 import { policyWarnings } from "../../iam/policy/warnings.ts";
+import { refusalIn } from "../../s3-client/connection.ts";
+import type { SourceBucket } from "../../s3-client/source.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
 import { bucketTagsIn } from "../gateway/tags.ts";
-import { refusalIn } from "./connection.ts";
 import { importedRules } from "./lifecycle.ts";
 import { pathOf, type Scope } from "./pairing.ts";
-import type { SourceBucket } from "./source.ts";
 
 /** What an import keeps besides the objects, their versioning, object lock and lifecycle rules. */
 export interface Keep {

@@ -1,5 +1,5 @@
 /** Explains objects that a source has, but does not list. */
-import type { SourceBucket } from "./source.ts";
+import type { SourceBucket } from "../../s3-client/source.ts";
 
 /** The object whose key is a directory of this key. MinIO lists nothing below such an object, but serves it. */
 export async function hidingKeyOf(source: SourceBucket, key: string): Promise<string | undefined> {

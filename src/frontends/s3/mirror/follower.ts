@@ -3,7 +3,7 @@
  * full pass, as next-step.ts decides. docs/internals/mirror.md has the rules.
  */
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
-import { inParallel, several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, isExpected, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { NEVER_RESTORED } from "../../../core/cluster/map/snapshot.ts";
@@ -352,7 +352,7 @@ export class Follower {
     outcome.withheld.clear();
     const arrivalsMs = new Map<string, number>();
     // The number of a target's objects leaves out directory markers, too.
-    await several(items, BOUNDS.count, async ({ key }) => {
+    await forEachConcurrently(items, BOUNDS.count, async ({ key }) => {
       if (!key.endsWith("/")) arrivalsMs.set(key, await this.#arrivalMs(target, key, window.beganAtMs));
     });
     if (items.length > 0) {

@@ -1,5 +1,5 @@
 /** Reads the change feed of a mirror's target, to find the objects that somebody else may have changed. */
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { currentVersion } from "../../buckets/versions.ts";
 import { originIn } from "../../s3-protocol/attributes.ts";
@@ -40,7 +40,7 @@ export class ForeignChanges {
     for (let pages = 1, position = after; ; pages += 1) {
       const page = await client.revisions(`/${bucket}`, position);
       position = page.position;
-      await several(page.paths, BOUNDS.count, async (path) => {
+      await forEachConcurrently(page.paths, BOUNDS.count, async (path) => {
         const key = path.slice(markerOf(`/${bucket}`).length);
         if (key !== "" && !(await this.#isAsExpected(key, path))) suspects.add(key);
       });

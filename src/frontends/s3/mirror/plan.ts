@@ -5,8 +5,8 @@
 import type { FileVersion } from "../../../client/types.ts";
 import { unreachable } from "../../../core/base/errors.ts";
 import { LOCK, mayRelock, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
+import type { RemoteObject } from "../../s3-client/listing.ts";
 import { originIn, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
-import type { RemoteObject } from "../import/listing.ts";
 import { type Matcher, matcher, timeOf, unseenVersions } from "../import/matching.ts";
 
 type Headers = FileVersion["headers"];

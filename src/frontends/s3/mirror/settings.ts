@@ -6,13 +6,13 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { Buckets } from "../../buckets/buckets.ts";
-import { ruleKey, type Withheld } from "../../buckets/mirrors.ts";
+import { ruleKey, type WithheldSettings } from "../../buckets/mirrors.ts";
 import type { MirroredSettings } from "../../buckets/setting-traits.ts";
 import { statusOf } from "../../buckets/versions.ts";
+import { refusalIn } from "../../s3-client/connection.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
 import { bucketTagsIn } from "../gateway/tags.ts";
-import { refusalIn } from "../import/connection.ts";
 import { importedRules } from "../import/lifecycle.ts";
 import { ALWAYS_VERSIONED, isUnreadable, whyInvalid } from "../import/settings.ts";
 import type { MirrorSource } from "./source.ts";
@@ -59,7 +59,7 @@ export async function copySettings(
   parts: MirrorParts,
   { hasVersions, hasFeed }: { readonly hasVersions: boolean; readonly hasFeed: boolean },
   onSkipped: (what: string) => void,
-): Promise<{ readonly unreadable: string[]; readonly withheld: Withheld }> {
+): Promise<{ readonly unreadable: string[]; readonly withheld: WithheldSettings }> {
   const { client, runtime, source, bucket } = parts;
   const unreadable = await unreadableOfObjects(source, hasVersions);
   const read = async <Value>(name: keyof typeof SETTINGS, parse: (node: XmlNode) => Value): Promise<Value | undefined> => {

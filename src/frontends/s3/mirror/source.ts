@@ -2,13 +2,13 @@
 import * as v from "valibot";
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
-import type { Ancestor, Withheld } from "../../buckets/mirrors.ts";
+import type { Ancestor, WithheldSettings } from "../../buckets/mirrors.ts";
+import { Connection, type ConnectionOptions, refusalIn, wrongAnswer } from "../../s3-client/connection.ts";
+import type { RemoteObject } from "../../s3-client/listing.ts";
+import { RemoteBucket } from "../../s3-client/remote-bucket.ts";
+import type { SourceBucket } from "../../s3-client/source.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { Connection, type ConnectionOptions, refusalIn, wrongAnswer } from "../import/connection.ts";
-import type { RemoteObject } from "../import/listing.ts";
-import { RemoteBucket } from "../import/remote-bucket.ts";
 import { isUnreadable } from "../import/settings.ts";
-import type { SourceBucket } from "../import/source.ts";
 
 export interface SourceVersion extends RemoteObject {
   /** A checksum of the tags and the lock (`fingerprintOf`). Only the change feed has it. */
@@ -35,7 +35,7 @@ export interface SourceMirror {
   readonly ancestors: readonly Ancestor[];
   readonly completeAtMs: number;
   readonly isEnded: boolean;
-  readonly withheld?: Withheld;
+  readonly withheld?: WithheldSettings;
 }
 
 /** A page of the change feed. See RevisionsReply in cluster.proto. */

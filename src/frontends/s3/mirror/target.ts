@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
-import { inParallel, several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
 import { assert, codeOf, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
@@ -14,6 +14,7 @@ import { Buckets } from "../../buckets/buckets.ts";
 import { completeAtMs, type MirrorState } from "../../buckets/mirrors.ts";
 import { type Condition, unchanged } from "../../buckets/unchanged.ts";
 import { storedId, storedVersions } from "../../buckets/versions.ts";
+import { parseEtag, type RemoteObject } from "../../s3-client/listing.ts";
 import {
   etagOf,
   fingerprintOf,
@@ -26,7 +27,6 @@ import {
 } from "../../s3-protocol/attributes.ts";
 import { importedAttributes } from "../import/attributes.ts";
 import { BOUNDS, weigh } from "../import/copy-bucket.ts";
-import { parseEtag, type RemoteObject } from "../import/listing.ts";
 import { isCopy, matcher, originMatcher, timeOf } from "../import/matching.ts";
 import { copyVersion, taggingAndLock } from "../import/objects.ts";
 import { keyOf, type Pair, pairsOf, pathOf, type Scope } from "../import/pairing.ts";
@@ -133,7 +133,9 @@ export class MirrorTarget {
       await visitPairs(pairsOf(client, source.list("", false), this.#scope), async (key, pair) => {
         if (unlisted.delete(pair.path) || !looksSame(pair)) await visit({ key }, false);
       });
-    await several(unlisted.keys(), BOUNDS.count, (path) => visit({ key: keyOf(this.#scope, path), versions: [] }, false));
+    await forEachConcurrently(unlisted.keys(), BOUNDS.count, (path) =>
+      visit({ key: keyOf(this.#scope, path), versions: [] }, false),
+    );
   }
 
   /** Changes nothing. @throws QdfsError WRONG_STATE: somebody else has written the current version of the target */

@@ -1,6 +1,6 @@
 /** Compares a mirror target with its source, and changes nothing: the work of `qdfs mirror verify`. */
 
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { isExpected, messageOf } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
@@ -15,7 +15,7 @@ const SECOND_LOOK_MS = 3_000;
 /** Further differences are reported without a second look. */
 const SECOND_LOOKS_MAX = 10_000;
 
-export interface Verified {
+export interface MirrorVerification {
   readonly compared: number;
   readonly different: number;
   /** What was not compared, because the key may not read it. */
@@ -23,7 +23,10 @@ export interface Verified {
 }
 
 /** Compares the versions, tags, locks and metadata of all objects. The content is compared by its size and ETag. */
-export async function verifyCopy(parts: MirrorParts, onDifferent: (key: string, what: string) => void): Promise<Verified> {
+export async function verifyCopy(
+  parts: MirrorParts,
+  onDifferent: (key: string, what: string) => void,
+): Promise<MirrorVerification> {
   const { runtime, source } = parts;
   const target = new MirrorTarget(parts, { hasVersions: await hasVersioning(source) });
   const keepsAll = await keepsAllVersions(parts);
@@ -57,6 +60,6 @@ export async function verifyCopy(parts: MirrorParts, onDifferent: (key: string, 
     else if (!suspects.has(item.key) && item.versions !== undefined) report(item.key, what);
   });
   if (suspects.size > 0) await sleep(runtime.timers, SECOND_LOOK_MS);
-  await several(suspects, BOUNDS.count, async (key) => report(key, await differenceOf({ key })));
+  await forEachConcurrently(suspects, BOUNDS.count, async (key) => report(key, await differenceOf({ key })));
   return { ...counts, unreadable: await unreadableOfObjects(source, target.hasVersions) };
 }

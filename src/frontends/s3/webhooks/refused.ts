@@ -17,13 +17,13 @@ export const REFUSED_MAX = 1_000;
 const VERSIONS_MAX = 1_000;
 
 /** A change as the cluster keeps it, or only the mark of a deletion whose file has been erased. */
-export type Waiting = FileVersion | Mark;
+export type KeptChange = FileVersion | Mark;
 
 export interface RetryPorts {
   /** The kept versions of the object, newest first. `below`: only those with a lower number. */
   versions(key: string, below?: number): AsyncIterable<FileVersion>;
   /** Resolves with the HTTP status of a refusal, or with undefined if the webhook has accepted the notification. */
-  send(key: string, change: Waiting): Promise<number | undefined>;
+  send(key: string, change: KeptChange): Promise<number | undefined>;
   /** A version was discarded before the webhook accepted it. */
   missed(key: string): void;
 }
@@ -32,7 +32,7 @@ function compare(a: Mark, b: Mark): number {
   return a.writtenAtMs - b.writtenAtMs || a.version - b.version;
 }
 
-function markOf(change: Waiting | WatchedVersion): Mark {
+function markOf(change: KeptChange | WatchedVersion): Mark {
   if (!("by" in change)) return change;
   const { writtenAtMs, version, by } = change;
   const isDeletion = "deleted" in change ? change.deleted : change.tombstone;
@@ -78,7 +78,7 @@ export class RefusedObjects {
   async retry(key: string, ports: RetryPorts): Promise<void> {
     const object = this.#objects.get(key);
     if (object === undefined) return;
-    const isAccepted = async (version: Waiting): Promise<boolean> => {
+    const isAccepted = async (version: KeptChange): Promise<boolean> => {
       object.first = markOf(version);
       const status = await ports.send(key, version);
       object.status = status ?? object.status;

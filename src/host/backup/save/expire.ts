@@ -12,7 +12,7 @@ import { type ExpiryRule, judgeAge, whyHeldBack } from "./period.ts";
 export const GENERATIONS_MIN = 7;
 const DELETES_IN_FLIGHT = 8;
 
-export interface Expired {
+export interface ExpiryResult {
   readonly expiredGenerations: number;
   readonly freedBytes: number;
   /** Why generations stay that may be too old. Null if none does, and absent if the run has not looked. */
@@ -25,7 +25,7 @@ export interface Expired {
  * Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left.
  * `keepMs` overrides the remembered period for this call only.
  */
-export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number | undefined): Promise<Expired> {
+export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number | undefined): Promise<ExpiryResult> {
   return await lock.holding(async () => {
     const newest = (await backup.generationNames()).at(-1);
     if (newest === undefined) throw new QdfsError("NOT_FOUND", `the backup in ${backup.target.address} has no generation`);
@@ -40,7 +40,7 @@ export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: numbe
  * them, even if this process freezes and loses the lock. Ages count from `newest`, so they do not grow while backups fail.
  * @throws QdfsError CORRUPT if a generation is unreadable. Nothing is deleted then, because its packs are unknown
  */
-export async function expire(backup: Backup, lock: BackupLock, newest: Generation, rule: ExpiryRule): Promise<Expired> {
+export async function expire(backup: Backup, lock: BackupLock, newest: Generation, rule: ExpiryRule): Promise<ExpiryResult> {
   const { target } = backup;
   const names = await backup.generationNames();
   if (names.at(-1) !== newest.name) throw new QdfsError("WRONG_STATE", `${target.address} does not list the new generation last`);

@@ -18,7 +18,7 @@ import { DAMAGED, GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Pro
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
-import { type Expired, expire } from "./expire.ts";
+import { type ExpiryResult, expire } from "./expire.ts";
 import { describeInexact, inexactFindings } from "./inexact.ts";
 import { requirePlainAllowed } from "./init.ts";
 import { ListWriter } from "./list-writer.ts";
@@ -37,7 +37,7 @@ import { KEEPS_VERSIONS, surveyTarget } from "./survey.ts";
 
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
-const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0, retainedBytes: 0 };
+const NOTHING_EXPIRED: ExpiryResult = { expiredGenerations: 0, freedBytes: 0, retainedBytes: 0 };
 
 export interface SaveOptions extends RetentionRequest {
   readonly client: Client;
@@ -62,14 +62,14 @@ interface Written {
   readonly addedBytes: number;
 }
 
-export interface Saved extends Written, Expired {
+export interface SavedBackup extends Written, ExpiryResult {
   readonly backupId: string;
   /** What `doctor` reports until the next run. */
   readonly findings: readonly BackupFinding[];
 }
 
 /** Adds a generation, which is incomplete if it has problems. @throws QdfsError of the store or the target */
-export async function saveStore(options: SaveOptions): Promise<Saved> {
+export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
   const { client, backup, lock, warn } = options;
   await client.refreshMap();
   if (!backup.isEncrypted) requirePlainAllowed(client);

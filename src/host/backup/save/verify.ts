@@ -29,7 +29,7 @@ export interface VerifyOptions {
   readonly onDamage: (damage: Damage) => void;
 }
 
-export interface Verified {
+export interface BackupVerification {
   readonly generations: number;
   /** The names of generations, newest first. */
   readonly damaged: readonly string[];
@@ -40,7 +40,7 @@ export interface Verified {
   readonly isRecorded: boolean;
 }
 
-export async function verifyBackup(backup: Backup, options: VerifyOptions): Promise<Verified> {
+export async function verifyBackup(backup: Backup, options: VerifyOptions): Promise<BackupVerification> {
   // The packs are listed second, so that they include those of a generation that has just been committed.
   const names = await backup.generationNames();
   const packs = await Array.fromAsync(backup.target.list(PACKS));

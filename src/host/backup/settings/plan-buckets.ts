@@ -7,7 +7,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { chosenSettings, savedPart } from "../../../frontends/buckets/setting-traits.ts";
 import { Policies } from "../../../frontends/iam/policy/policies.ts";
-import type { Provisioned } from "../../provisioning/compare.ts";
+import type { ProvisionedState } from "../../provisioning/compare.ts";
 import { requiredDenies, weakerProtection } from "./bucket-access.ts";
 import { paused } from "./paused-rules.ts";
 import { bucketIn, type Placement } from "./placement.ts";
@@ -40,7 +40,7 @@ export interface Stores {
   readonly runtime: Runtime;
   readonly saved: SavedSettings;
   readonly present: SavedSettings;
-  readonly provisioned: Provisioned;
+  readonly provisioned: ProvisionedState;
 }
 
 /**

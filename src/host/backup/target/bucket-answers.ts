@@ -1,7 +1,7 @@
 /** Interprets the answers of a target bucket. An answer of a proxy must never pass for a missing, damaged or stored file. */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { refusalIn, TransientError, wrongAnswer } from "../../../frontends/s3/import/connection.ts";
+import { refusalIn, TransientError, wrongAnswer } from "../../../frontends/s3-client/connection.ts";
 import { ArchivedFile, type ByteRange } from "./target.ts";
 
 const INSUFFICIENT_STORAGE = 507;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
-import type { BucketUrl } from "../../../frontends/s3/import/bucket-url.ts";
+import type { BucketUrl } from "../../../frontends/s3-client/bucket-url.ts";
 import {
   Connection,
   type ConnectionOptions,
@@ -10,8 +10,8 @@ import {
   refusalOf,
   TransientError,
   wrongAnswer,
-} from "../../../frontends/s3/import/connection.ts";
-import { RemoteBucket } from "../../../frontends/s3/import/remote-bucket.ts";
+} from "../../../frontends/s3-client/connection.ts";
+import { RemoteBucket } from "../../../frontends/s3-client/remote-bucket.ts";
 import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
 import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
 import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";

@@ -15,7 +15,7 @@ import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, storedMapOf } from "./directories.ts";
 import { assignSlots, slotsInMap } from "./disk-plan.ts";
-import { Founding } from "./founding.ts";
+import { ClusterFounder } from "./founding.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
 import { addMachineAccounts, parseToken } from "./machine-accounts.ts";
 import { copiesFor, isLocalList, type ListedMachine, superNodeMachines } from "./machine-list.ts";
@@ -69,11 +69,11 @@ export async function enrollMachine(
   }
 }
 
-export class Entering {
+export class EnteringMachine {
   readonly machineKey: string;
   readonly #options: MachineOptions;
   readonly #log: WaitingLog;
-  readonly #founding: Founding;
+  readonly #founding: ClusterFounder;
   /** The secret that was given, or one that is generated for a list of plain directories. Undefined only for a member. */
   readonly #secret: string | undefined;
   readonly #given: string | undefined;
@@ -85,7 +85,7 @@ export class Entering {
   constructor(options: MachineOptions, log: WaitingLog) {
     this.#options = options;
     this.#log = log;
-    this.#founding = new Founding(options);
+    this.#founding = new ClusterFounder(options);
     this.#given = options.secret();
     this.#holdings = this.#inspect();
     const { holds, record } = this.#holdings;
@@ -121,7 +121,7 @@ export class Entering {
     this.#confirmed = renames;
   }
 
-  /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, Founding.run and the constructor */
+  /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, ClusterFounder.run and the constructor */
   async attempt(): Promise<MachineState | undefined> {
     const { list, disks, keyFiles, say } = this.#options;
     const answers = await askOthers(this.#options, this.machineKey);

@@ -14,7 +14,7 @@ import { formatAddress } from "../../../core/base/units.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/messages.ts";
-import { type Ready, SECRET_ENV } from "../child-protocol.ts";
+import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
@@ -32,7 +32,7 @@ export interface FoundedCluster {
   readonly token: string;
 }
 
-export class Founding {
+export class ClusterFounder {
   readonly #options: MachineOptions;
   readonly #children: ChildServer[] = [];
   #isStopped = false;
@@ -88,7 +88,7 @@ export class Founding {
         }),
       ),
     );
-    let started: readonly Ready[] | undefined;
+    let started: readonly ReadyLine[] | undefined;
     while (started === undefined) {
       started = await withTimeout(runtime.timers, 10 * POLL_MS, starting);
       if (started === undefined) await vouchFor(client, members);
@@ -131,7 +131,7 @@ export class Founding {
   async #start(
     { path }: ServerDirectory,
     launch: Pick<ChildOptions, "role" | "port" | "args" | "supernode" | "env">,
-  ): Promise<Ready> {
+  ): Promise<ReadyLine> {
     const { runtime } = this.#options;
     // That these servers stop again is part of a normal start, so it is not reported.
     const say = (line: string, server: string): void => (this.#isStopped ? undefined : this.#options.say(line, server));

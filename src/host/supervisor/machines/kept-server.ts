@@ -5,7 +5,7 @@
 import type { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
 import { formatDuration } from "../../../core/base/units.ts";
-import type { Ready } from "../child-protocol.ts";
+import type { ReadyLine } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "../restart-loop.ts";
 
@@ -50,7 +50,7 @@ export class KeptServer {
     return this.#child !== undefined;
   }
 
-  get serving(): Ready | undefined {
+  get serving(): ReadyLine | undefined {
     return this.#child?.serving;
   }
 
@@ -86,7 +86,7 @@ export class KeptServer {
   }
 
   /** Resolves with the ready line, or with undefined after a failure, which has been reported. */
-  async start(diskId: string | undefined, launch: Launch): Promise<Ready | undefined> {
+  async start(diskId: string | undefined, launch: Launch): Promise<ReadyLine | undefined> {
     if (this.#isStopped) return undefined;
     const ended = (failure: QdfsError | undefined, how?: string): void => {
       if (this.#child !== child) return;

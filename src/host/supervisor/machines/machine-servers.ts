@@ -15,7 +15,7 @@ import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
 import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
-import { type Ready, SECRET_ENV } from "../child-protocol.ts";
+import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
@@ -54,7 +54,7 @@ export class MachineServers {
   }
 
   /** The ready lines of the servers that serve now. */
-  get serving(): readonly Ready[] {
+  get serving(): readonly ReadyLine[] {
     return [...this.#servers.values()].flatMap(({ serving }) => serving ?? []);
   }
 
@@ -331,7 +331,7 @@ export class MachineServers {
     void this.#startSuperNode(home.superNode, wayIn, given === undefined ? {} : { [SECRET_ENV]: given });
   }
 
-  async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<Ready | undefined> {
+  async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<ReadyLine | undefined> {
     if (this.#isStopped) return undefined;
     const { own, port, nodeFlags } = this.#options;
     const { slots, token } = this.#state.record;

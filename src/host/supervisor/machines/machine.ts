@@ -9,11 +9,11 @@ import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { isWildcard } from "../../../core/cluster/map/hosts.ts";
-import type { Ready } from "../child-protocol.ts";
+import type { ReadyLine } from "../child-protocol.ts";
 import { type LocalAnswer, MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { WaitingLog } from "../waiting-log.ts";
 import { ClusterTasks, type Member } from "./cluster-tasks.ts";
-import { askOthers, Entering } from "./entering.ts";
+import { askOthers, EnteringMachine } from "./entering.ts";
 import { noteGivenUp, refuseIfGivenUp } from "./given-up.ts";
 import { parseToken } from "./machine-accounts.ts";
 import { copiesFor, type ListedMachine, LOCAL_MACHINE, superNodeMachines } from "./machine-list.ts";
@@ -32,18 +32,18 @@ const WATCH_MS = 2_000;
 export class Machine {
   readonly #options: MachineOptions;
   readonly #log: WaitingLog;
-  readonly #entering: Entering;
+  readonly #entering: EnteringMachine;
   readonly #closePorts: (() => void)[] = [];
   readonly #opened = Promise.withResolvers<void>();
   #member: Member | undefined;
   #tasks: ClusterTasks | undefined;
   #isStopped = false;
 
-  /** Checks the directories, and changes nothing. @throws QdfsError as Entering */
+  /** Checks the directories, and changes nothing. @throws QdfsError as EnteringMachine */
   constructor(options: MachineOptions) {
     this.#options = options;
     this.#log = new WaitingLog(options.say);
-    this.#entering = new Entering(options, this.#log);
+    this.#entering = new EnteringMachine(options, this.#log);
   }
 
   /** Resolves when the machine may serve S3: it has reached its cluster, and that has been founded completely. */
@@ -56,7 +56,7 @@ export class Machine {
     return this.#member?.state.record;
   }
 
-  get serving(): readonly Ready[] {
+  get serving(): readonly ReadyLine[] {
     return this.#member?.servers.serving ?? [];
   }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import type { Cluster, Program, Restartable, Setup, Store } from "../store.ts";
+import type { Cluster, Program, RestartableStore, Setup, Store } from "../store.ts";
 
 export const MINIO: Program = {
   name: "minio",
@@ -28,7 +28,7 @@ export const minio: Store<S3Client> = {
 };
 
 /** One server, because in a container MinIO refuses a cluster on the loopback address. */
-export async function startMinio(setup: Setup, driveCount = 4): Promise<Cluster<S3Client> & Restartable> {
+export async function startMinio(setup: Setup, driveCount = 4): Promise<Cluster<S3Client> & RestartableStore> {
   const address = await freeAddress();
   const drives = Array.from({ length: driveCount }, (_, index) => join(setup.dataDir, `drive-${index + 1}`));
   const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], MINIO_VARIABLES);

@@ -6,7 +6,7 @@ import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import type { Client, Cluster, Restartable, Setup, StorageNode, Store } from "../store.ts";
+import type { Client, Cluster, RestartableStore, Setup, StorageNode, Store } from "../store.ts";
 
 export const qdfsThroughS3: Store<S3Client> = {
   name: "qdfs",
@@ -40,7 +40,11 @@ export async function startGateway(setup: Setup, servers: LocalCluster): Promise
 }
 
 /** `qdfs server` with one directory. */
-export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<Cluster<S3Client> & Restartable> {
+export async function startOneServer(
+  setup: Setup,
+  flags: readonly string[],
+  port = 0,
+): Promise<Cluster<S3Client> & RestartableStore> {
   const [address, page] = [await freeAddress(), await freeAddress()];
   const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
   const server = new Daemon(setup, "server", args, ROOT_KEY);

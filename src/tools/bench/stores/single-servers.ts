@@ -4,11 +4,11 @@ import { executableOf } from "../programs.ts";
 import type { S3Client } from "../s3-client.ts";
 import type { Scratch } from "../scratch.ts";
 import { say } from "../section.ts";
-import type { Cluster, Restartable } from "../store.ts";
+import type { Cluster, RestartableStore } from "../store.ts";
 import { MINIO, startMinio } from "./minio.ts";
 import { startOneServer } from "./qdfs.ts";
 
-export interface SingleServer extends Cluster<S3Client>, Restartable {
+export interface SingleServer extends Cluster<S3Client>, RestartableStore {
   readonly name: "qdfs" | "MinIO";
 }
 

@@ -4,7 +4,7 @@ import { realRuntime } from "../../../adapters/runtime/runtime.ts";
 import { assert, QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
-import { Connection, type ConnectionOptions } from "../../../frontends/s3/import/connection.ts";
+import { Connection, type ConnectionOptions } from "../../../frontends/s3-client/connection.ts";
 import { Child } from "../../../host/supervisor/child.ts";
 import { PARENT_ENV } from "../../../host/supervisor/child-protocol.ts";
 import { ENGINE_ENV, programArguments } from "../../../host/supervisor/own-program.ts";

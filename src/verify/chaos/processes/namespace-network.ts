@@ -13,7 +13,7 @@ import { formatAddress } from "../../../core/base/units.ts";
 import type { Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../faults.ts";
 import { IpCommands } from "./ip-commands.ts";
-import type { Host, Meets, Network, Party } from "./network.ts";
+import type { Host, LinkFilter, Network, Party } from "./network.ts";
 
 export const BRIDGE = "qdfs";
 /** The name of the interface in a server's namespace. */
@@ -37,7 +37,7 @@ export class NamespaceNetwork implements Network {
   readonly impossible: ReadonlySet<FaultKind> = new Set(["delay", "reset"]);
   readonly #machines: Machine[] = [];
   readonly #incident: (line: string) => void;
-  readonly #cuts = new Set<Meets>();
+  readonly #cuts = new Set<LinkFilter>();
   /** Directions that currently lose packets, as `from to`. */
   readonly #broken = new Set<string>();
 
@@ -57,7 +57,7 @@ export class NamespaceNetwork implements Network {
     };
   }
 
-  cut(meets: Meets): Undo {
+  cut(meets: LinkFilter): Undo {
     this.#cuts.add(meets);
     this.#apply();
     return () => {

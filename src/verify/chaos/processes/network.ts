@@ -6,7 +6,7 @@ import type { CLIENT, FaultKind, ServerName } from "../faults.ts";
 export type Party = ServerName | typeof CLIENT;
 
 /** Selects the links that a fault affects. */
-export type Meets = (from: Party, to: Party) => boolean;
+export type LinkFilter = (from: Party, to: Party) => boolean;
 
 /** Where a server runs. It keeps its host across restarts. */
 export interface Host {
@@ -28,10 +28,10 @@ export interface Network {
   /** `listening` returns HOST:PORT where the server listens at the moment; undefined: it does not. */
   host(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Host>;
   /** Blocks all bytes on the selected links, in existing and new connections. TCP delivers them after the cut is undone. */
-  cut(meets: Meets): Undo;
+  cut(meets: LinkFilter): Undo;
   /** Delays all bytes by `delayMs`. */
-  delay(meets: Meets, delayMs: number): Undo;
+  delay(meets: LinkFilter, delayMs: number): Undo;
   /** Resets existing connections. */
-  reset(meets: Meets): void;
+  reset(meets: LinkFilter): void;
   close(): void;
 }

@@ -9,7 +9,7 @@ import { assert } from "../../../core/base/errors.ts";
 import { formatAddress, parseAddress } from "../../../core/base/units.ts";
 import type { Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../faults.ts";
-import type { Host, Meets, Network, Party } from "./network.ts";
+import type { Host, LinkFilter, Network, Party } from "./network.ts";
 
 const HOST = "127.0.0.1";
 /** Bytes held back per direction of a connection. Beyond this the proxy stops reading from the sender. */
@@ -17,7 +17,7 @@ const HELD_BYTES_MAX = 1024 * 1024;
 
 /** What happens to the bytes on some links. Any number of rules may apply to a link. */
 interface Rule {
-  readonly meets: Meets;
+  readonly meets: LinkFilter;
   readonly cut: boolean;
   readonly delayMs: number;
 }
@@ -67,15 +67,15 @@ export class ProxyNetwork implements Network {
     return formatAddress(HOST, address.port);
   }
 
-  cut(meets: Meets): Undo {
+  cut(meets: LinkFilter): Undo {
     return this.#add({ meets, cut: true, delayMs: 0 });
   }
 
-  delay(meets: Meets, delayMs: number): Undo {
+  delay(meets: LinkFilter, delayMs: number): Undo {
     return this.#add({ meets, cut: false, delayMs });
   }
 
-  reset(meets: Meets): void {
+  reset(meets: LinkFilter): void {
     for (const connection of [...this.#connections]) {
       if (meets(connection.from, connection.to) || meets(connection.to, connection.from)) connection.destroy();
     }

@@ -6,7 +6,7 @@
 import { checksumOf } from "../../../core/base/checksum.ts";
 import { type ChunkId, nodeName, type Path } from "../../../core/base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
-import { joiningIn, movesOf, redirectsOf } from "../../../core/cluster/map/moves.ts";
+import { joiningIn, movesOf, redirectsOf } from "../../../core/cluster/map/rebalance-plan.ts";
 import { deadOf } from "../../../core/cluster/map/standing.ts";
 import { formatBallot, sameBallot } from "../../../core/register/ballot.ts";
 import { isLive } from "../../../core/register/head.ts";

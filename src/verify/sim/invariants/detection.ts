@@ -4,7 +4,7 @@
  * be moved to it. Whether it is used again in the end is checked at the end of a run (`unsteady`).
  */
 import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
-import { joiningIn } from "../../../core/cluster/map/moves.ts";
+import { joiningIn } from "../../../core/cluster/map/rebalance-plan.ts";
 import { FLAP_HOLD_MS, FLAPS_FREE, HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { Clock } from "../../../core/ports.ts";
 import { type ClusterMap, type Node, NodeState } from "../../../core/wire/messages.ts";

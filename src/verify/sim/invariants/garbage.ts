@@ -1,6 +1,6 @@
 import { nodeName, type Path } from "../../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
-import { joiningIn } from "../../../core/cluster/map/moves.ts";
+import { joiningIn } from "../../../core/cluster/map/rebalance-plan.ts";
 import type { AcceptWrite, NodeWrites } from "../../../core/datanode-ports.ts";
 import { compareBallots, formatBallot, highestBallot } from "../../../core/register/ballot.ts";
 import { absentHead } from "../../../core/register/head.ts";

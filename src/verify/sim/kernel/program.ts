@@ -9,7 +9,7 @@ import type {
   DirectoryEntry,
   FileSystem,
   NodeId,
-  Opened,
+  OpenedHandle,
   OpenFlags,
   Stat,
 } from "../../../frontends/mount/types.ts";
@@ -83,7 +83,7 @@ export class Program {
     return await (flags.truncates ? inode.locked("exclusive", open) : open());
   }
 
-  #opened(call: Call, inode: Inode, { handle, keepsPages }: Opened, flags: OpenFlags, isFlushed: boolean): Descriptor {
+  #opened(call: Call, inode: Inode, { handle, keepsPages }: OpenedHandle, flags: OpenFlags, isFlushed: boolean): Descriptor {
     if (flags.truncates) this.#kernel.changed(inode, 0);
     if (flags.truncates || !keepsPages) inode.pages.clear();
     const description = {

@@ -4,7 +4,7 @@
  * program on the same mount is still writing, so such a read is checked less strictly.
  */
 import type { Violations } from "../violation.ts";
-import type { Change, Ledger, Listed, Reading } from "./ledger.ts";
+import type { Change, Ledger, ObservedListing, ObservedRead } from "./ledger.ts";
 import { filesOfJob, LOG, type Step, TABLE } from "./steps.ts";
 
 type Span = Pick<Change, "callNs" | "returnNs">;
@@ -60,13 +60,13 @@ export class Judge {
   }
 
   /** The changes that programs on the same mount were making during a reading. */
-  #beside(reading: Reading): readonly Change[] {
+  #beside(reading: ObservedRead): readonly Change[] {
     const isBeside = (change: Change): boolean => change.host === reading.host && change.step !== reading.step;
     return this.#of(reading.step.name).filter((change) => isBeside(change) && isOpenFile(change) && overlap(change, reading));
   }
 
   /** A read must return the content of exactly one close, never a mixture. */
-  #checkReading(reading: Reading): void {
+  #checkReading(reading: ObservedRead): void {
     const { step, text, hasFollowed, callNs, returnNs } = reading;
     const beside = this.#beside(reading);
     const writer = this.#of(step.name).find((change) => text !== undefined && change.text === text);
@@ -80,7 +80,7 @@ export class Judge {
     this.#ledger.record({ client, kind: "get", path, version: null, valueId, callNs, returnNs, outcome: "ok" });
   }
 
-  #checkLogReading(reading: Reading): void {
+  #checkLogReading(reading: ObservedRead): void {
     const { step, text = "", hasFollowed, callNs } = reading;
     const missed = this.#of(LOG).find((one) => one.outcome === "ok" && one.returnNs < callNs && !text.includes(one.text ?? ""));
     if (missed !== undefined)
@@ -133,7 +133,7 @@ export class Judge {
   }
 
   /** A listing need not show one moment. But it has every name that existed throughout, and none that was missing throughout. */
-  #checkListing(listing: Listed): void {
+  #checkListing(listing: ObservedListing): void {
     const { step, names } = listing;
     const found = (what: string): void => this.#violations.found("listing", `${describe(step)} ${what}`);
     if (new Set(names).size < names.length) found(`has a name twice: ${names.join(" ")}`);

@@ -22,7 +22,7 @@ export interface Change {
 }
 
 /** An open, reads up to the end, and a close. */
-export interface Reading {
+export interface ObservedRead {
   readonly step: Step;
   readonly host: string;
   /** Undefined: the file is missing. */
@@ -36,7 +36,7 @@ export interface Reading {
   readonly returnNs: number;
 }
 
-export interface Listed {
+export interface ObservedListing {
   readonly step: Step;
   readonly names: readonly string[];
   readonly callNs: number;
@@ -45,8 +45,8 @@ export interface Listed {
 
 export class Ledger {
   readonly changes: Change[] = [];
-  readonly readings: Reading[] = [];
-  readonly listings: Listed[] = [];
+  readonly readings: ObservedRead[] = [];
+  readonly listings: ObservedListing[] = [];
   readonly #recorder: Recorder;
 
   constructor(recorder: Recorder) {

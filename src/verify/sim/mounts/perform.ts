@@ -1,7 +1,7 @@
 /** Performs one step on a machine, and writes into the ledger what was asked and answered. */
 
 import type { Client } from "../../../client/client.ts";
-import { CLAIM_WATCHED_MS } from "../../../client/files/move-steps.ts";
+import { CLAIM_WATCHED_MS } from "../../../client/files/rename-steps.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { assert, codeOf } from "../../../core/base/errors.ts";
 import { type Errno, MountError } from "../../../frontends/mount/errors.ts";
@@ -18,7 +18,7 @@ type Ending = Exclude<Change["outcome"], "unknown">;
 const ABSENT = { absent: true } as const;
 
 /** A write has failed, so the file has only a part of what its program meant to write. */
-export class BrokenOff {
+export class BrokenOffWrite {
   readonly error: MountError;
 
   constructor(error: MountError) {
@@ -200,7 +200,7 @@ export class MountedPerformance extends Performance {
   /** Writes, waits and closes. Sometimes it syncs first. */
   async #finish(file: Descriptor, write: () => Promise<void>): Promise<void> {
     await write().catch((error) => {
-      throw new BrokenOff(rethrowBug(error));
+      throw new BrokenOffWrite(rethrowBug(error));
     });
     await this.#hold();
     const failure = this.step.index % 5 === 0 ? await file.sync().catch(rethrowBug) : undefined;
@@ -226,7 +226,7 @@ export class MountedPerformance extends Performance {
         how === "w" ? { ESTALE: "conflict" } : {},
       );
     } catch (error) {
-      if (!(error instanceof BrokenOff)) await file.close().catch(rethrowBug);
+      if (!(error instanceof BrokenOffWrite)) await file.close().catch(rethrowBug);
       throw error;
     }
     if (ending === "ok") return file;

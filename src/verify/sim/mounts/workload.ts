@@ -14,7 +14,7 @@ import { describe, Judge } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
 import { LockSteps } from "./lock-steps.ts";
 import { Machine } from "./machine.ts";
-import { BrokenOff, MountedPerformance, PlainPerformance } from "./perform.ts";
+import { BrokenOffWrite, MountedPerformance, PlainPerformance } from "./perform.ts";
 import { FILES, filesOfJob, LOG, rivalOf, type Step, stepsOf, TABLE, textOf } from "./steps.ts";
 
 /** A process that has died is started again after this time. */
@@ -128,7 +128,7 @@ export class MountWorkload {
       trace.event(`${host.name} ended ${step.index}: ${words}`);
     } catch (thrown) {
       if (proc.over) return;
-      const error = thrown instanceof BrokenOff ? thrown.error : thrown;
+      const error = thrown instanceof BrokenOffWrite ? thrown.error : thrown;
       const words = error instanceof MountError ? `${error.errno} ${error.message}` : messageOf(error);
       trace.event(`${host.name} ended ${step.index}: ${words}`);
       if (error instanceof MountError)
@@ -136,7 +136,7 @@ export class MountWorkload {
       else if (kernel !== undefined || !isOperatingFailure(error))
         violations.found("bug", `${describe(step)} threw ${error instanceof Error ? error.stack : words}`);
       // A close would commit a partly written file, for which there is no guarantee.
-      if (thrown instanceof BrokenOff) machine.kill();
+      if (thrown instanceof BrokenOffWrite) machine.kill();
     }
   }
 

@@ -8,7 +8,7 @@ import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import type { Output } from "../../../../src/cli/output/output.ts";
 import { importBucket } from "../../../../src/cli/transfers/import-bucket.ts";
 import type { QdfsError } from "../../../../src/core/base/errors.ts";
-import { RemoteBucket } from "../../../../src/frontends/s3/import/remote-bucket.ts";
+import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { LAST, MockBucket, md5, refuse } from "../mock-bucket.ts";

@@ -5,9 +5,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { importedAttributes } from "../../../../src/frontends/s3/import/attributes.ts";
-import { loadAwsProfile } from "../../../../src/frontends/s3/import/aws-profile.ts";
-import { parseBucketUrl } from "../../../../src/frontends/s3/import/bucket-url.ts";
-import { Connection } from "../../../../src/frontends/s3/import/connection.ts";
+import { loadAwsProfile } from "../../../../src/frontends/s3-client/aws-profile.ts";
+import { parseBucketUrl } from "../../../../src/frontends/s3-client/bucket-url.ts";
+import { Connection } from "../../../../src/frontends/s3-client/connection.ts";
 import { LONG } from "../../../support/long.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 

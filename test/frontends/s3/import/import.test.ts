@@ -7,8 +7,8 @@ import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { copyVersion, missingVersions } from "../../../../src/frontends/s3/import/objects.ts";
 import { pairsOf } from "../../../../src/frontends/s3/import/pairing.ts";
-import { RemoteBucket } from "../../../../src/frontends/s3/import/remote-bucket.ts";
 import { SettingsImport, uncarriedSettings } from "../../../../src/frontends/s3/import/settings.ts";
+import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { LONG } from "../../../support/long.ts";
 import { ServedS3 } from "../served.ts";
 

@@ -34,7 +34,7 @@ export const STEPS = [
 ] as const;
 export type Step = (typeof STEPS)[number];
 
-export interface Installed {
+export interface InstalledClient {
   /** The command that runs the program. It has no network apart from loopback, and an empty home directory. */
   readonly command: readonly string[];
   /** The version that was really installed. */
@@ -56,5 +56,5 @@ export interface Client {
   /** Steps that fail on qdfs, with the reasons for the manual. The test fails if such a step passes. */
   readonly exceptions?: Readonly<Partial<Record<Step, string>>>;
   /** Installs `version`, or the newest one, below the directory `cache`, which all clients share and which outlasts the run. */
-  install(options: { readonly cache: string; readonly newest: boolean }): Promise<Installed>;
+  install(options: { readonly cache: string; readonly newest: boolean }): Promise<InstalledClient>;
 }

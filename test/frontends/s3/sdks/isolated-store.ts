@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../../../src/verify/chaos/processes/own-namespaces.ts";
 import { builtBinary, bytesOf, scratch, until } from "../../../support/harness.ts";
-import type { Installed } from "./client.ts";
+import type { InstalledClient } from "./client.ts";
 import { output } from "./installing.ts";
 
 const ADDRESS = "127.0.0.1:9000";
@@ -94,7 +94,7 @@ export class IsolatedStore implements AsyncDisposable {
   }
 
   /** Runs a client's program with the environment that client.ts describes. */
-  async run({ command, env }: Pick<Installed, "command" | "env">, bucket: string): Promise<Outcome> {
+  async run({ command, env }: Pick<InstalledClient, "command" | "env">, bucket: string): Promise<Outcome> {
     const { accessKey, secretKey } = this.#options.isRestricted ? USER_KEY : ROOT_KEY;
     return await this.#enter(command, {
       S3_ENDPOINT: `${this.#options.scheme}://${ADDRESS}`,

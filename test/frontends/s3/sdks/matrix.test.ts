@@ -11,7 +11,7 @@ import { makeTree, scratch } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { installClients } from "../clients/install.ts";
 import { CLIENTS } from "./all-clients.ts";
-import type { Client, Installed } from "./client.ts";
+import type { Client, InstalledClient } from "./client.ts";
 import { installConda, output } from "./installing.ts";
 import { BUCKET_PREFIX, IsolatedStore } from "./isolated-store.ts";
 import { build } from "./jvm/build.ts";
@@ -32,9 +32,9 @@ const SETTINGS = [
 const temporary = NEWEST ? scratch() : undefined;
 afterAll(() => temporary?.[Symbol.dispose]());
 const cache = temporary?.path ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "qdfs-s3-sdks/pinned");
-const installations = new Map<Client, Promise<Installed>>();
+const installations = new Map<Client, Promise<InstalledClient>>();
 
-function installOnce(client: Client): Promise<Installed> {
+function installOnce(client: Client): Promise<InstalledClient> {
   const installation = installations.get(client) ?? client.install({ cache, newest: NEWEST });
   installations.set(client, installation);
   return installation;

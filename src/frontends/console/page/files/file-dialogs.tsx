@@ -14,11 +14,11 @@ import { Icon } from "../common/icons.tsx";
 import { directoryOf, nameOf } from "../common/routes.ts";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { filesChanged } from "../common/signal.ts";
-import { changesOfMove, MoveQuestion } from "../sharing/move-access.tsx";
+import { changesOfMove, MoveQuestion } from "../sharing/rename-access.tsx";
 import { storedName } from "./entries.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
-import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, type Source } from "./listing.ts";
+import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type ListedEntries, type Source } from "./listing.ts";
 
 export interface ActionProps {
   /** The folder that contains the entries. */
@@ -30,7 +30,7 @@ export interface ActionProps {
 }
 
 /** Loads a whole listing, up to LISTED_MAX entries. @throws Refusal */
-export async function wholeListing<Item extends Entry>(source: Source, signal: AbortSignal): Promise<Listed<Item>> {
+export async function wholeListing<Item extends Entry>(source: Source, signal: AbortSignal): Promise<ListedEntries<Item>> {
   let listed = await extended<Item>(source, undefined, undefined, signal);
   while (hasMore(listed)) listed = await extended(source, listed, undefined, signal);
   return listed;

@@ -24,10 +24,10 @@ import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { type FolderView, NOTHING, useFolderView } from "./folder-view.ts";
 import { announce, announceSuccess } from "./jobs.tsx";
-import { hasMore, type Listed } from "./listing.ts";
+import { hasMore, type ListedEntries } from "./listing.ts";
 import { OwnFolders } from "./own-folders.tsx";
 import { enqueue } from "./upload-queue.ts";
-import { Chooser, type Chosen, useDrop } from "./uploads.tsx";
+import { Chooser, type ChosenFile, useDrop } from "./uploads.tsx";
 
 interface FilesProps {
   /** A directory, or with `isFile` a file in it. */
@@ -61,7 +61,7 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
   const view = useFolderView(directory);
   const { listed, failure, isEmpty } = view;
   const [isCreating, setCreating] = useState(false);
-  const add = (files: readonly Chosen[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
+  const add = (files: readonly ChosenFile[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
   const mayAdd = rights.mayWrite && !rights.writesOnlyBelow;
   const instead = rights.mayWrite ? "Open one of your folders first." : "Ask an administrator for access.";
   const refuse = (): void => announce(isOutside ? "Open a bucket first." : `You may not upload into this folder. ${instead}`);
@@ -104,7 +104,7 @@ interface FolderProps {
 
 interface ToolsProps extends FolderProps {
   readonly onNewFolder: () => void;
-  readonly onUpload: (files: readonly Chosen[]) => void;
+  readonly onUpload: (files: readonly ChosenFile[]) => void;
 }
 
 /** The search field and the buttons beside the folder's name. */
@@ -237,7 +237,7 @@ function Listing({ directory, view, rights, opened, need }: ListingProps) {
   );
 }
 
-function countOf(listed: Listed<Entry>, entries: readonly Entry[]): string {
+function countOf(listed: ListedEntries<Entry>, entries: readonly Entry[]): string {
   const { length } = entries;
   if (listed.next === "") return formatMany(length, length > 0 && entries.every(isBucket) ? "bucket" : "item");
   return hasMore(listed)

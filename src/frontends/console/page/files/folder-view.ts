@@ -3,12 +3,12 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Entry } from "../../models/model.ts";
 import { nameOf } from "../common/routes.ts";
 import { type Order, sorted, storedName } from "./entries.tsx";
-import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
+import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type ListedEntries, useListing } from "./listing.ts";
 
 export const NOTHING: ReadonlySet<string> = new Set();
 
 export interface FolderView {
-  readonly listed: Listed<Entry> | undefined;
+  readonly listed: ListedEntries<Entry> | undefined;
   readonly failure: string | undefined;
   readonly isEmpty: boolean;
   readonly isLarge: boolean;

@@ -19,7 +19,7 @@ export interface Source {
   readonly query: Readonly<Record<string, string>>;
 }
 
-export interface Listed<Item extends Entry> {
+export interface ListedEntries<Item extends Entry> {
   readonly entries: readonly Item[];
   /** The cursor of the next page. Empty if there is none. */
   readonly next: string;
@@ -29,15 +29,15 @@ export interface Listed<Item extends Entry> {
 /** Adds the next page to a listing, or loads the first. @throws Refusal */
 export async function extended<Item extends Entry>(
   { call, query }: Source,
-  before: Listed<Item> | undefined,
+  before: ListedEntries<Item> | undefined,
   limit = LIST_PAGE_MAX,
   signal?: AbortSignal,
-): Promise<Listed<Item>> {
-  const page = await ask<Listed<Item>>(call, { ...query, after: before?.next ?? "", limit }, { signal });
+): Promise<ListedEntries<Item>> {
+  const page = await ask<ListedEntries<Item>>(call, { ...query, after: before?.next ?? "", limit }, { signal });
   return { ...page, entries: (before?.entries ?? []).concat(page.entries), incomplete: before?.incomplete || page.incomplete };
 }
 
-export function hasMore({ entries, next }: Listed<Entry>): boolean {
+export function hasMore({ entries, next }: ListedEntries<Entry>): boolean {
   return next !== "" && entries.length < LISTED_MAX;
 }
 
@@ -45,7 +45,7 @@ interface Loaded<Item extends Entry> {
   readonly key: string;
   /** Differs from the current one after a change, or when it is time to poll. */
   readonly generation: number;
-  readonly listed: Listed<Item> | undefined;
+  readonly listed: ListedEntries<Item> | undefined;
   readonly failure?: string;
 }
 
@@ -66,7 +66,7 @@ export function useListing<Item extends Entry>(source: Source | undefined, wante
     if (source === undefined || isLoading || !(isStale || isShort)) return;
     abort.current = new AbortController();
     const { signal } = abort.current;
-    const load = async (): Promise<Listed<Item>> => {
+    const load = async (): Promise<ListedEntries<Item>> => {
       if (!isStale) return await extended(source, own?.listed, LIST_PAGE_MAX, signal);
       let listed = await extended<Item>(source, undefined, FIRST_PAGE, signal);
       while (hasMore(listed) && listed.entries.length < (own?.listed?.entries.length ?? 0))

@@ -12,7 +12,7 @@ import { allUploads, cancel, clearUploads, isFinished, queueChanged, resume, typ
 const SHOWN_MAX = 50;
 
 /** A chosen file with its path relative to the target folder. An empty folder has no file. */
-export type Chosen = readonly [name: string, file: File | undefined];
+export type ChosenFile = readonly [name: string, file: File | undefined];
 
 export function UploadQueue() {
   useSignal(queueChanged);
@@ -42,7 +42,7 @@ export function UploadQueue() {
     ...others.filter(([some]) => some.length > 0).map(([some, what]) => `${formatCount(some.length)} ${what}`),
   ];
   const open = [asking, failed, sending, waiting].flat();
-  const isPermanent = asking.some(({ replaces }) => replaces?.isLostForGood);
+  const isPermanent = asking.some(({ replaces }) => replaces?.isPermanentlyLost);
   return (
     <section
       class={`banner report${failed.length + asking.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
@@ -88,7 +88,7 @@ export function UploadQueue() {
 function OneUpload({ upload }: { readonly upload: Upload }) {
   const { path, file, state, sentBytes, failure, replaces } = upload;
   const [name, size] = [nameOf(path), formatSize(file?.size ?? 0)];
-  const consequence = replaces?.isLostForGood
+  const consequence = replaces?.isPermanentlyLost
     ? "Replacing it cannot be undone."
     : "If you replace it, you can restore its version for as long as the bucket keeps it.";
   const words: Partial<Record<Upload["state"], string>> = {
@@ -97,7 +97,7 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
     asking: `This file exists. ${consequence}`,
     failed: failure,
   };
-  const action = state === "failed" ? "Retry" : replaces?.isLostForGood ? "Replace permanently" : "Replace";
+  const action = state === "failed" ? "Retry" : replaces?.isPermanentlyLost ? "Replace permanently" : "Replace";
   return (
     <li>
       <span>
@@ -122,7 +122,7 @@ interface ChooserProps {
   readonly label: string;
   readonly kind?: "main";
   readonly takes: "file" | "files" | "folder";
-  readonly onChoose: (files: readonly Chosen[]) => void;
+  readonly onChoose: (files: readonly ChosenFile[]) => void;
 }
 
 /** A button that lets people choose files from their machine. */
@@ -150,7 +150,7 @@ export function Chooser({ label, kind, takes, onChoose }: ChooserProps) {
 }
 
 /** Files and folders can be dropped anywhere on the page. Returns whether some are being dragged over it. */
-export function useDrop(onDrop: (files: Promise<readonly Chosen[]>) => void): boolean {
+export function useDrop(onDrop: (files: Promise<readonly ChosenFile[]>) => void): boolean {
   const [isOver, setOver] = useState(false);
   const drop = useRef(onDrop);
   drop.current = onDrop;
@@ -171,10 +171,10 @@ export function useDrop(onDrop: (files: Promise<readonly Chosen[]>) => void): bo
 }
 
 /** @throws Refusal */
-async function droppedIn({ items }: DataTransfer): Promise<readonly Chosen[]> {
+async function droppedIn({ items }: DataTransfer): Promise<readonly ChosenFile[]> {
   // The items are valid only during the event.
   const dropped = [...items].map((item) => item.webkitGetAsEntry() ?? item.getAsFile());
-  const found: Chosen[] = [];
+  const found: ChosenFile[] = [];
   for (const one of dropped) {
     if (one instanceof File) found.push([one.name, one]);
     else if (one !== null) await collect(one, one.name, found);
@@ -182,7 +182,7 @@ async function droppedIn({ items }: DataTransfer): Promise<readonly Chosen[]> {
   return found;
 }
 
-async function collect(entry: FileSystemEntry, name: string, found: Chosen[]): Promise<void> {
+async function collect(entry: FileSystemEntry, name: string, found: ChosenFile[]): Promise<void> {
   if (found.length >= LISTED_MAX) throw new Refusal(`Nothing was uploaded. Drop at most ${formatFiles(LISTED_MAX)} at a time.`);
   const read = <Result,>(start: (resolve: (result: Result) => void, reject: () => void) => void): Promise<Result> =>
     new Promise((resolve, reject) =>

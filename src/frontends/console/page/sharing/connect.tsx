@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { UserCredentials } from "../../models/admin-model.ts";
 import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../models/client-configs.ts";
-import type { Sharing, TemporaryKey } from "../../models/model.ts";
+import type { SharingEndpoint, TemporaryKey } from "../../models/model.ts";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
@@ -29,7 +29,7 @@ export function ConnectView() {
 
 /** People who have signed in with an identity provider have no key of their own. */
 function TemporaryConnection() {
-  const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const { answer: sharing, failure } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
   const [key, show] = useState<TemporaryKey>();
   return (
     <>
@@ -64,7 +64,7 @@ const LIFETIMES = [
 ] as const;
 
 /** The field `ttl` of a link or a temporary key. */
-export function Lifetime({ sharing: { untilMsMax } }: { readonly sharing: Sharing }) {
+export function Lifetime({ sharing: { untilMsMax } }: { readonly sharing: SharingEndpoint }) {
   const hint = untilMsMax === undefined ? undefined : `With this sign-in, it lasts at most until ${when(untilMsMax)}.`;
   return <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" hint={hint} />;
 }
@@ -108,7 +108,7 @@ function Value({ label, children }: { readonly label: string; readonly children:
 }
 
 /** Behind a proxy or in a container, the server cannot know its address. So the browser remembers what the user has typed. */
-export function rememberedEndpoint({ endpoint }: Sharing) {
+export function rememberedEndpoint({ endpoint }: SharingEndpoint) {
   const name = `endpoint instead of ${endpoint}`;
   return {
     get: (): string => localStorage.getItem(name) ?? reachableEndpoint(endpoint ?? "", location.hostname),
@@ -117,7 +117,7 @@ export function rememberedEndpoint({ endpoint }: Sharing) {
 }
 
 function Connection({ credentials }: { readonly credentials: UserCredentials | TemporaryKey }) {
-  const { answer: sharing, failure, again } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const { answer: sharing, failure, again } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
   const [client, choose] = useState("aws");
   if (sharing === undefined) return <Failure>{failure}</Failure>;
   const remembered = rememberedEndpoint(sharing);

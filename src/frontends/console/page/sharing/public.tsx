@@ -12,7 +12,7 @@ import {
   reachIn,
   regionOf,
 } from "../../../../core/views/reach.ts";
-import type { Sharing } from "../../models/model.ts";
+import type { SharingEndpoint } from "../../models/model.ts";
 import { isInBucket } from "../../models/places.ts";
 import { Command } from "../common/parts.tsx";
 import { ask, type QueryState, useAnswer } from "../common/server.ts";
@@ -70,7 +70,7 @@ export function PublicNote({ name, reach }: { readonly name: string; readonly re
 }
 
 function Url({ name }: { readonly name: string }) {
-  const { answer: sharing } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const { answer: sharing } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
   if (sharing === undefined) return null;
   const endpoint = rememberedEndpoint(sharing).get().replace(/\/$/, "");
   return <Command>{(endpoint || "S3_ENDPOINT") + name.split("/").map(encodeURIComponent).join("/")}</Command>;

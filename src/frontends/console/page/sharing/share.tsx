@@ -1,6 +1,6 @@
 /** Creates a presigned URL, with which anybody can download a file until the URL expires. */
 import { useState } from "preact/hooks";
-import type { Link, Sharing } from "../../models/model.ts";
+import type { Link, SharingEndpoint } from "../../models/model.ts";
 import { type Fields, Form } from "../common/form.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
@@ -8,7 +8,7 @@ import { when } from "../common/times.ts";
 import { Lifetime, rememberedEndpoint } from "./connect.tsx";
 
 export function Share({ path }: { readonly path: string }) {
-  const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const { answer: sharing, failure } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
   const [link, show] = useState<Link>();
   if (sharing === undefined) return failure === undefined ? null : <p class="banner warning">{failure}</p>;
   const remembered = rememberedEndpoint(sharing);

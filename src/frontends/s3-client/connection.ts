@@ -9,18 +9,18 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage } from
 import { request as httpsRequest } from "node:https";
 import { finished } from "node:stream/promises";
 import { sign } from "aws4";
-import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
-import { type RetryPolicy, retry } from "../../../core/base/concurrency/retry.ts";
-import { sleep } from "../../../core/base/concurrency/sleep.ts";
-import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
-import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
-import { assert, type Details, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
-import type { Cancel, Runtime } from "../../../core/ports.ts";
-import { ORIGINS } from "../../s3-protocol/attributes.ts";
-import { parseXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { gathered } from "../../s3-protocol/piece-reader.ts";
-import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
+import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
+import { assert, type Details, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import { ORIGINS } from "../s3-protocol/attributes.ts";
+import { parseXml, type XmlNode } from "../s3-protocol/parse-xml.ts";
+import { gathered } from "../s3-protocol/piece-reader.ts";
+import { S3Error } from "../s3-protocol/s3-error.ts";
 import { readCaBundle } from "./aws-profile.ts";
 
 export interface ConnectionOptions {

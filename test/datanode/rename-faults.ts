@@ -1,6 +1,6 @@
 /** Clusters for tests of moves, and movers that stop or fail at a chosen step. */
 import { afterEach, type Mock, spyOn } from "bun:test";
-import { MoveSteps } from "../../src/client/files/move-steps.ts";
+import { MoveSteps } from "../../src/client/files/rename-steps.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { codeOf, QdfsError } from "../../src/core/base/errors.ts";
 import { MemoryCluster } from "./memory-cluster.ts";

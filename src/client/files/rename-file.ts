@@ -14,8 +14,11 @@ import type { Version } from "../../core/wire/messages.ts";
 import type { ObjectMoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
 import { featureOfName, requireFeature } from "./format.ts";
+import { createAlone } from "./one-winner.ts";
+import { versionDiffers } from "./preconditions.ts";
+import { readStrong, versionIn } from "./read.ts";
 import {
-  type Copied,
+  type CopiedVersion,
   IF_ABSENT,
   ifCurrent,
   isSameVersion,
@@ -23,10 +26,7 @@ import {
   MoveSteps,
   stoppedHalfway,
   unlessRaceLost,
-} from "./move-steps.ts";
-import { createAlone } from "./one-winner.ts";
-import { versionDiffers } from "./preconditions.ts";
-import { readStrong, versionIn } from "./read.ts";
+} from "./rename-steps.ts";
 
 /** A move needs no SuperNode, so it does not wait long for one that could raise the store level. */
 const RAISE_REACH_MS = 1_000;
@@ -56,9 +56,9 @@ class FileMove {
     this.#options = options;
   }
 
-  async run(): Promise<Copied> {
+  async run(): Promise<CopiedVersion> {
     const copied = await this.#claimAndCopy();
-    let moved: Copied | undefined;
+    let moved: CopiedVersion | undefined;
     try {
       moved = await this.#remove(copied);
     } catch (error) {
@@ -70,7 +70,7 @@ class FileMove {
     throw new QdfsError("VERSION_DIFFERS", message, { from, to } satisfies DetailsOf<"VERSION_DIFFERS">);
   }
 
-  async #claimAndCopy(): Promise<Copied> {
+  async #claimAndCopy(): Promise<CopiedVersion> {
     const steps = this.#steps;
     const isLate = deadline(steps.ports.runtime.clock, steps.budgetMs);
     const { source: given } = this.#options;
@@ -121,7 +121,7 @@ class FileMove {
   }
 
   /** Copies the source to the target. Returns undefined if the source has changed, or its claim was taken over. */
-  async #copy(source: Version): Promise<Copied | undefined> {
+  async #copy(source: Version): Promise<CopiedVersion | undefined> {
     try {
       if (this.#options.isNewName) return await this.#copyToNewName(source);
       return await this.#steps.copy(this.#from, source, this.#to, this.#options.ifAbsent ? IF_ABSENT : undefined);
@@ -134,14 +134,14 @@ class FileMove {
     }
   }
 
-  #copyToNewName(source: Version): Promise<Copied> {
+  #copyToNewName(source: Version): Promise<CopiedVersion> {
     const steps = this.#steps;
     const copy = () => steps.copy(this.#from, source, this.#to, IF_ABSENT);
     return createAlone(steps.registers, steps.ports.runtime, this.#to, copy, (copied) => copied.copy);
   }
 
   /** Removes the source, first copying attributes that were set since the copy. Returns undefined if the source stays. */
-  async #remove(first: Copied): Promise<Copied | undefined> {
+  async #remove(first: CopiedVersion): Promise<CopiedVersion | undefined> {
     const steps = this.#steps;
     let copied = first;
     for (let tries = 1; !(await steps.remove(this.#from, copied, { to: this.#to })); tries += 1) {

@@ -1,5 +1,5 @@
-/** What an import reads from: a bucket of another S3 service (remote-bucket.ts), or one in MinIO's data directory. */
-import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
+/** A bucket that is read: a bucket of another S3 service (remote-bucket.ts), or one in MinIO's data directory. */
+import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import type { RemoteObject } from "./listing.ts";
 
 export interface OpenedObject {

@@ -1,5 +1,5 @@
 /** Parses the URL of a bucket. After `s3://` comes a bucket, as for Amazon's tools, or the host of a service with TLS. */
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 
 export interface BucketUrl {
   readonly endpoint: URL;

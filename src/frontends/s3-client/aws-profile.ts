@@ -4,8 +4,8 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { homeDirectory } from "../../../core/base/home.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { homeDirectory } from "../../core/base/home.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -5,7 +5,7 @@
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
 import { averagePartitionBytes } from "../../core/cluster/capacity/room.ts";
-import { joiningIn } from "../../core/cluster/map/moves.ts";
+import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
 import type { ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Moves a directory (P48). The plan is a claim on its marker, which names the target. The marker is copied first, and the copy
- * has a claim that names the source. Then all entries are copied, then removed (move-entry.ts), and the marker goes last. So one
- * of the two directories is whole at any time, and whoever finds either marker can finish the move.
+ * has a claim that names the source. Then all entries are copied, then removed (rename-entry.ts), and the marker goes last. So
+ * one of the two directories is whole at any time, and whoever finds either marker can finish the move.
  *
  * A directory is not moved while one above its source or its target is (P56).
  */
@@ -22,10 +22,12 @@ import type { ObjectMoveDirectoryOptions } from "../objects.ts";
 import { endOfMs, hasNewerEntries, TIME_SET_AFTER, timeOfUs } from "./directory-time.ts";
 import { requireFeature } from "./format.ts";
 import { isIncomplete } from "./listing.ts";
-import { EntryMove } from "./move-entry.ts";
+import { newVersion } from "./new-version.ts";
+import { hasRival, pauseForRival, takeBack } from "./one-winner.ts";
+import { EntryMove } from "./rename-entry.ts";
 import {
   CLAIM_WATCHED_MS,
-  type Copied,
+  type CopiedVersion,
   IF_ABSENT,
   ifCurrent,
   isSameVersion,
@@ -33,9 +35,7 @@ import {
   MoveSteps,
   stoppedHalfway,
   unlessRaceLost,
-} from "./move-steps.ts";
-import { newVersion } from "./new-version.ts";
-import { hasRival, pauseForRival, takeBack } from "./one-winner.ts";
+} from "./rename-steps.ts";
 
 /** The limit on entries, because a move keeps two versions of each entry in memory. */
 const ENTRIES_MAX = 100_000;
@@ -157,7 +157,7 @@ class DirectoryMove {
   /** When the entries of each directory had last changed before the move, by its marker at the source. */
   readonly #changedAtUs = new Map<Path, number>();
   /** The markers that were copied, by their names at the source. */
-  readonly #markers = new Map<Path, Pick<Copied, "source" | "copy">>();
+  readonly #markers = new Map<Path, Pick<CopiedVersion, "source" | "copy">>();
   /** When the last copy was written. */
   #copiedAtMs = 0;
 

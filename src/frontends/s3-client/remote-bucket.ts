@@ -1,11 +1,11 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { uriEncoded } from "../../../core/base/uri.ts";
-import { taggingIn } from "../../s3-protocol/attributes.ts";
-import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { headerText } from "../../s3-protocol/request.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { uriEncoded } from "../../core/base/uri.ts";
+import { taggingIn } from "../s3-protocol/attributes.ts";
+import type { XmlNode } from "../s3-protocol/parse-xml.ts";
+import { headerText } from "../s3-protocol/request.ts";
 import { Connection, type ConnectionOptions, refusalIn, TransientError, wrongAnswer } from "./connection.ts";
 import {
   brokenListing,

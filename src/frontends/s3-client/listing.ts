@@ -3,9 +3,9 @@
  * if it is whole and says how the listing goes on. Keys may come in any order.
  */
 
-import { uriEncoded } from "../../../core/base/uri.ts";
-import type { Origin } from "../../s3-protocol/attributes.ts";
-import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { uriEncoded } from "../../core/base/uri.ts";
+import type { Origin } from "../s3-protocol/attributes.ts";
+import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { wrongAnswer } from "./connection.ts";
 
 /** The current version of an object, or any version in a listing of all versions. */

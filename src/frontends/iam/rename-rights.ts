@@ -6,7 +6,7 @@ import type { FileVersion } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import { MOVES_MAX, type MoveRecord, moveOf } from "../../core/wire/move-record.ts";
+import { MOVES_MAX, type MoveRecord, moveOf } from "../../core/wire/rename-record.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { keptVersions, recentVersions, type WithClient } from "../buckets/versions.ts";
 import { isShownByS3 } from "../s3-protocol/find-version.ts";
@@ -18,7 +18,7 @@ import { contextFor } from "./condition-values.ts";
 /** A file may have millions of versions. A move is looked for in this many after a version, and in the newest ones. */
 const LATER_VERSIONS_MAX = 100;
 
-export class MovedOutOfReach extends S3Error {
+export class MovedOutOfReachError extends S3Error {
   constructor() {
     super("AccessDenied", "This file was moved to a place that you may not read. An administrator can restore it.");
   }
@@ -33,7 +33,7 @@ interface Place {
 
 /** The refusal does not name the new place, which the caller may not know. @throws S3Error AccessDenied */
 export async function refuseMovedAway(authorizer: Authorizer, target: Target, version: number): Promise<void> {
-  if (await isMovedOutOfReach(authorizer, target, version)) throw new MovedOutOfReach();
+  if (await isMovedOutOfReach(authorizer, target, version)) throw new MovedOutOfReachError();
 }
 
 export async function isMovedOutOfReach(authorizer: Authorizer, target: Target, version: number): Promise<boolean> {

@@ -1,11 +1,11 @@
 /** Moves of directories (P48). No old versions are kept, so whatever is replaced is lost. */
 import { expect, test } from "bun:test";
-import { CLAIM_WATCHED_MS } from "../../src/client/files/move-steps.ts";
+import { CLAIM_WATCHED_MS } from "../../src/client/files/rename-steps.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { PATH_BYTES_MAX } from "../../src/core/limits.ts";
 import { fileIdOf, isMoving } from "../../src/core/register/file-id.ts";
 import { LONG } from "../support/long.ts";
-import { ending, failAt, movingCluster, restoreStepsAfterEach, slowDown, stopAfter, WATCHED } from "./movers.ts";
+import { ending, failAt, movingCluster, restoreStepsAfterEach, slowDown, stopAfter, WATCHED } from "./rename-faults.ts";
 
 restoreStepsAfterEach();
 

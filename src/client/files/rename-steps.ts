@@ -58,7 +58,7 @@ export function stoppedHalfway(error: unknown, from: Path, to: Path, state: stri
   return new QdfsError("OUTCOME_UNKNOWN", message, { from, to, cause });
 }
 
-export interface Copied {
+export interface CopiedVersion {
   readonly source: Version;
   /** The version that the target got. */
   readonly copy: Version;
@@ -140,7 +140,7 @@ export class MoveSteps {
   }
 
   /** @throws QdfsError NOT_FOUND: `source` is not current, or has another claim; and the refusals of `precondition` */
-  async copy(from: Path, source: Version, to: Path, precondition?: Precondition, arriving?: Claim): Promise<Copied> {
+  async copy(from: Path, source: Version, to: Path, precondition?: Precondition, arriving?: Claim): Promise<CopiedVersion> {
     const { version, operation } = source;
     const move = this.hasClaims ? { claim: claimIdOf(source), arriving } : null;
     const writtenAtMs = this.ports.runtime.clock.wallMs();
@@ -156,7 +156,7 @@ export class MoveSteps {
    */
   async remove(
     from: Path,
-    { source, copy }: Pick<Copied, "source" | "copy">,
+    { source, copy }: Pick<CopiedVersion, "source" | "copy">,
     { to, trash = true }: { to?: Path; trash?: boolean } = {},
   ): Promise<boolean> {
     const moved = { claim: claimIdOf(source), to, copy: { ...copy, extents: [] } };

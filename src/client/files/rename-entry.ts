@@ -9,7 +9,7 @@ import { isMarker } from "../../core/base/register-name.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import type { Version } from "../../core/wire/messages.ts";
-import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./move-steps.ts";
+import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./rename-steps.ts";
 import { versionsOf } from "./versions.ts";
 
 /** How far back the source is searched for the version that a stopped mover has copied. */

@@ -1,13 +1,13 @@
 /** Moves of files (P47). Unless a test says otherwise, no old versions are kept, so whatever is replaced is lost. */
 import { expect, test } from "bun:test";
-import { CLAIM_WATCHED_MS } from "../../src/client/files/move-steps.ts";
+import { CLAIM_WATCHED_MS } from "../../src/client/files/rename-steps.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
 import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { fileIdOf } from "../../src/core/register/file-id.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
-import { ending, failAt, movingCluster, restoreStepsAfterEach, stopAfter, WATCHED } from "./movers.ts";
+import { ending, failAt, movingCluster, restoreStepsAfterEach, stopAfter, WATCHED } from "./rename-faults.ts";
 
 restoreStepsAfterEach();
 
