@@ -1,7 +1,7 @@
 /** Mistakes in the gateway's decisions about users. The simulator has no gateway, so unit tests find them. */
 import type { PartBug } from "./planted-bug.ts";
 
-const GATEWAY = "src/frontends/s3/gateway";
+const IAM = "src/frontends/iam";
 
 function bug(name: string, wrong: string, file: string, find: string, replace: string, test = "users"): PartBug {
   return { name, wrong, edits: [{ file, find, replace }], test: `test/frontends/s3/authorization/${test}.test.ts` };
@@ -11,7 +11,7 @@ export const USER_PART_BUGS: readonly PartBug[] = [
   bug(
     "user-falls-back",
     "a user whom nothing allows a request gets the rights of the users' account",
-    `${GATEWAY}/authorize.ts`,
+    `${IAM}/authorize.ts`,
     "if (granted === undefined) return { grantor: undefined,",
     "if (granted === undefined) return { grantor: account,",
   ),
@@ -25,35 +25,35 @@ export const USER_PART_BUGS: readonly PartBug[] = [
   bug(
     "service-account-manages",
     "the service account of a manager is a manager, and so can make keys with more rights",
-    `${GATEWAY}/managing.ts`,
+    `${IAM}/managing.ts`,
     "caller.serviceAccount === undefined && ruleOn",
     "ruleOn",
   ),
   bug(
     "user-grants-more-than-it-has",
     "a user opens to everybody what it may not read itself",
-    `${GATEWAY}/no-widening.ts`,
+    `${IAM}/no-widening.ts`,
     "if (lacking === undefined) return;",
     "if (lacking === undefined || user) return;",
   ),
   bug(
     "session-bound-to-a-name",
     "a new user inherits the sessions of a removed one with the same name",
-    `${GATEWAY}/user-directory.ts`,
+    `${IAM}/user-directory.ts`,
     "[user.id, user.sessionEpoch,",
     "[user.name, user.sessionEpoch,",
   ),
   bug(
     "unknown-policy-skipped",
     "a policy that the gateway cannot parse is ignored, with its Deny",
-    `${GATEWAY}/user-directory.ts`,
+    `${IAM}/user-directory.ts`,
     "statements: DENY_EVERYTHING",
     "statements: []",
   ),
   bug(
     "users-aged-from-the-answer",
     "the age of the users counts from the end of the read, so a removed user is accepted after its removal was answered",
-    `${GATEWAY}/known-users.ts`,
+    `${IAM}/known-users.ts`,
     "snapshot, readAtMs, generation,",
     "snapshot, readAtMs: this.#clock.monotonicMs(), generation,",
     "known-users",
@@ -61,7 +61,7 @@ export const USER_PART_BUGS: readonly PartBug[] = [
   bug(
     "older-users-accepted",
     "a gateway accepts an older copy of the users, which brings removed ones back",
-    `${GATEWAY}/known-users.ts`,
+    `${IAM}/known-users.ts`,
     "users.serial < this.#serial",
     "users.serial < 0",
     "known-users",
