@@ -494,7 +494,9 @@ describe.if(LONG)("the Helm chart", () => {
       await qdfs("put /etc/passwd /photos/saved");
       await kubectl("create job nightly --from=cronjob/qdfs-backup");
       await kubectl("wait --for=condition=complete --timeout 3m job/nightly");
-      expect(await qdfs("doctor || true")).toContain("backup to /backup/store: the last success was");
+      expect(await qdfs("doctor || true")).toContain(
+        'backup to /backup/store, on the cron schedule "0 3 * * *": the last success was',
+      );
       await qdfs("rm /photos/saved");
       const restore = '["restore-backup", "--from", "/backup/store"]';
       await plane.run(job.replaceAll("first-backup", "restore").replace(/\["backup", .*?\]/, restore));
