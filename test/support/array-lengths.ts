@@ -1,6 +1,7 @@
 /**
  * Makes `toEqual` compare the lengths of arrays. Bun's own matcher takes `["a", undefined]` for `["a"]`, so a check such as
- * `expect(events.map((event) => event.name)).toEqual([])` could not fail for events without a name. bunfig.toml preloads this file.
+ * `expect(events.map((event) => event.name)).toEqual([])` could not fail for events without a name.
+ * bunfig.toml preloads this file.
  */
 import { expect } from "bun:test";
 
