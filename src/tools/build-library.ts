@@ -23,6 +23,14 @@ const AFTER_NODE_20 = [
   /\.(keys|values|entries)\(\)\.(map|flatMap|filter|find|some|every|reduce|take|toArray)\(/,
 ];
 
+/** For Node.js, the bundler prefers the CommonJS build of hash-wasm, from which it cannot drop the unused hashes. */
+const HASHES_AS_MODULE: Bun.BunPlugin = {
+  name: "hash-wasm as an ES module",
+  setup(build) {
+    build.onResolve({ filter: /^hash-wasm$/ }, () => ({ path: Bun.resolveSync("hash-wasm/dist/index.esm.js", ROOT) }));
+  },
+};
+
 async function bundle(): Promise<void> {
   const { metafile } = await Bun.build({
     entrypoints: [join(SOURCES, `${ENTRY}.ts`)],
@@ -30,6 +38,7 @@ async function bundle(): Promise<void> {
     outdir: TARGET,
     target: "node",
     metafile: true,
+    plugins: [HASHES_AS_MODULE],
     // grpc-js loads it only for services that we do not use.
     external: ["@grpc/proto-loader"],
     // Otherwise this machine's directories get into the bundle. grpc-js looks there for files that only its servers use.
