@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_057,
+    seed: 50_118,
   },
   {
     name: "erased-without-a-floor",
@@ -27,7 +27,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 14,
+    seed: 15,
   },
   {
     name: "erasing-forgets-nothing",
@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_087,
+    seed: 50_052,
   },
   {
     name: "chunks-deleted-without-a-settle",
@@ -68,7 +68,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_054,
+    seed: 50_341,
   },
   {
     name: "kept-versions-collected",
@@ -94,7 +94,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 1,
+    seed: 2,
   },
   {
     name: "copies-not-owned",

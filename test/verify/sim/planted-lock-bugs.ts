@@ -9,7 +9,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "lease-conflict-overlooked",
     "a coordinator grants a lease that conflicts with another (P50)",
-    50_010,
+    50_016,
     "core/register/leases.ts",
     "if (rivals.some((rival) => holdingsConflict(rival, lease)))",
     "if (false)",
@@ -41,7 +41,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "lock-shows-old-content",
     "a lock is granted without reading the newest version (P54)",
-    1,
+    11,
     "frontends/mount/locked-content.ts",
     "if (!isCurrent) await tree.locked(node, () => this.#catchUp(node));",
     "",

@@ -37,7 +37,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_173,
+    seed: 50_174,
   },
   {
     name: "chunks-left-behind",
@@ -76,7 +76,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "shrink",
-    seed: 50_063,
+    seed: 50_012,
   },
   {
     name: "drained-node-left-in-place",
@@ -115,7 +115,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "quorum",
-    seed: 60_207,
+    seed: 60_309,
   },
   {
     name: "old-counts-while-joint",

@@ -17,7 +17,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "old-size-kept",
     "the kernel is not told that a file has changed, and reads up to its old size",
-    5,
+    12,
     "frontends/mount/tree.ts",
     "this.rebase(node, base); node.cache.contentChanged();",
     "this.rebase(node, base);",
@@ -99,7 +99,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "exclusive-without-condition",
     "O_EXCL and mkdir rely on the look-up before them",
-    2,
+    5,
     "frontends/mount/tree.ts",
     "{ ...attributes, ifAbsent: true, by }",
     "{ ...attributes, by }",
@@ -115,7 +115,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rival-overlooked",
     "a file and a directory both get a name (P55)",
-    50_012,
+    50_020,
     "client/files/one-winner.ts",
     "if (!(await hasRival(registers, name))) return true;",
     "if (registers) return true;",
@@ -131,7 +131,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "short-listing-accepted",
     "a listing that may lack files is taken for complete",
-    50_073,
+    50_015,
     "frontends/mount/catalogue.ts",
     'if (page.incomplete === "") return page;',
     "if (page.entries.length >= 0) return page;",

@@ -45,7 +45,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_158,
+    seed: 50_063,
   },
   {
     name: "old-ballots-decide-reads",
@@ -106,7 +106,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_007,
+    seed: 50_012,
   },
   {
     name: "answer-before-fsync",
@@ -172,7 +172,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 4,
+    seed: 5,
   },
   {
     name: "bytes-not-verified",
@@ -198,7 +198,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_016,
+    seed: 50_044,
   },
   {
     name: "listing-without-wait",
@@ -249,7 +249,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 4,
+    seed: 7,
   },
   {
     name: "any-promise-will-do",
@@ -289,7 +289,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_076,
+    seed: 50_192,
   },
   {
     name: "forgets-quietly",
@@ -321,7 +321,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_018,
+    seed: 50_003,
   },
   {
     name: "settled-without-its-bytes",
@@ -373,7 +373,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 11,
+    seed: 50_002,
   },
   {
     name: "stale-stamp-applied",
@@ -387,6 +387,6 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 28,
+    seed: 50_004,
   },
 ];

@@ -50,7 +50,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow-recovery",
-    seed: 12,
+    seed: 50_006,
   },
   {
     name: "damaged-copy-trusted",
@@ -94,7 +94,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 6,
+    seed: 7,
   },
   {
     name: "joined-again",
@@ -130,7 +130,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       { file: "src/datanode/repair/anti-entropy.ts", find: "if (own.equals(range))", replace: "if (own.count === range.count)" },
     ],
     recipe: "divergence",
-    seed: 19,
+    seed: 21,
   },
   {
     name: "descends-into-the-first-part",
@@ -163,6 +163,6 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "crashes",
-    seed: 13,
+    seed: 50_008,
   },
 ];

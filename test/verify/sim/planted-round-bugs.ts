@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_018,
+    seed: 50_063,
   },
   {
     name: "folded-base-unchecked",
@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_118,
+    seed: 50_013,
   },
   {
     name: "folded-on-unchosen",
@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_019,
+    seed: 50_016,
   },
   {
     name: "next-not-promised",
@@ -55,14 +55,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_037,
+    seed: 50_050,
   },
   {
     name: "next-used-twice",
     wrong: "the next promise serves more than one value (P7)",
     edits: [{ file: "src/datanode/coordinator/file-queue.ts", find: "this.#handed.delete(path);", replace: "" }],
     recipe: "duels",
-    seed: 11,
+    seed: 21,
   },
   {
     name: "next-before-chosen",
@@ -76,14 +76,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_016,
+    seed: 50_023,
   },
   {
     name: "folded-with-three-promises",
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_052,
+    seed: 50_033,
   },
   {
     name: "combined-before-chosen",
@@ -96,6 +96,6 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_045,
+    seed: 50_047,
   },
 ];

@@ -18,7 +18,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "a stripe is recorded when k holders have vouched (P40)",
     edits: [steps("if (vouching.size < shards.length) throw failure;", "if (vouching.size < code.k) throw failure;")],
     recipe: "three-shards",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "stripe-of-an-earlier-code",
@@ -53,7 +53,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "a replica that does not answer is taken to need no shard (P42)",
     edits: [collector("this.waitsFor.add(node); return shards;", "return [];")],
     recipe: "three-shards",
-    seed: 7,
+    seed: 11,
   },
   {
     name: "shards-deleted-with-the-code",

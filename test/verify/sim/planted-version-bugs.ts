@@ -20,7 +20,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "versions",
-    seed: 50_088,
+    seed: 50_085,
   },
   {
     name: "number-given-twice",
@@ -33,7 +33,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "versions",
-    seed: 1,
+    seed: 2,
   },
   {
     name: "trash-of-versions-emptied",
