@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
+import { levelFor } from "../../../src/core/cluster/levels/features.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
@@ -15,13 +15,15 @@ import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
+const FEATURE = "strictBuckets";
+const LEVEL = levelFor(FEATURE);
 /** Field 99 with the bytes "new". */
 const UNKNOWN_FIELD = Buffer.from([0x9a, 0x06, 3, ...Buffer.from("new")]);
 
 async function raise(cluster: LocalCluster): Promise<void> {
   const client = await connect({ addresses: [cluster.address], cacheDir: null });
   try {
-    await client.requireFeature("mirrorKeep", "it works");
+    await client.requireFeature(FEATURE, "it works");
   } finally {
     await client.close();
   }
@@ -77,7 +79,7 @@ test.if(LONG).each([
     "the SuperNode has heard all DataNodes",
   );
   const { stdout } = await runCommand(builtBinary(), ["status", "--json"], { env: cluster.env });
-  expect(JSON.parse(stdout.toString()).storeLevel).toBe(STORE_LEVEL);
+  expect(JSON.parse(stdout.toString()).storeLevel).toBe(LEVEL);
   await cluster.ok(["backup", join(cluster.dir, "after.backup")]);
 
   const late = cluster.addNode();
@@ -104,10 +106,7 @@ test.if(LONG).each([
   if (superFlags.length === 0) {
     await cluster.ok(["restore-backup", join(cluster.dir, "before.backup"), "--data", join(cluster.dir, "before")]);
     const recovery = await cluster.run(["supernode", ...ports, "--data", join(cluster.dir, "before")], { timeoutMs: 300_000 });
-    expect([recovery.exit, recovery.stderr]).toEqual([
-      Exit.UNAVAILABLE,
-      expect.stringContaining(`has store level ${STORE_LEVEL}`),
-    ]);
+    expect([recovery.exit, recovery.stderr]).toEqual([Exit.UNAVAILABLE, expect.stringContaining(`has store level ${LEVEL}`)]);
   }
 
   await cluster.supernode.start();
@@ -115,5 +114,5 @@ test.if(LONG).each([
   await putText(cluster, "/a", "after");
   expect(await textOf(cluster, "/a")).toBe("after");
   expect(await cluster.rows(["ls", "/"])).toMatchObject([{ path: "/a", version: 2 }]);
-  expect((await cluster.ok(["events"])).stdout.toString()).toContain(`store level ${STORE_LEVEL} is in force`);
+  expect((await cluster.ok(["events"])).stdout.toString()).toContain(`store level ${LEVEL} is in force`);
 });
