@@ -35,7 +35,7 @@ export async function bundlePage(publicPath: string): Promise<readonly BundledFi
   return await Promise.all(
     files.map(async ({ name, content }) => ({
       name,
-      packed: Bun.gzipSync(new Uint8Array(await content.arrayBuffer()), { level: 9 }),
+      packed: Bun.gzipSync(new Uint8Array(await content.arrayBuffer()), { library: "libdeflate", level: 12 }),
     })),
   );
 }
