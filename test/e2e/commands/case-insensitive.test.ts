@@ -6,7 +6,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
-import { fails, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
+import { fails, PATIENCE_MS, putText, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -14,6 +14,8 @@ setDefaultTimeout(PATIENCE_MS);
 const runs = LONG && existsSync("/dev/fuse");
 if (LONG && !runs) console.warn("SKIPPED: a disk that ignores case needs /dev/fuse");
 
+/** A backup refuses a target inside the cluster's directory. */
+const outside = scratch();
 let cluster: LocalCluster;
 let disk: string;
 let mount: Bun.Subprocess | undefined;
@@ -22,8 +24,8 @@ beforeAll(async () => {
   if (!runs) return;
   if (!Bun.which("rclone") || !Bun.which("fusermount3")) await installClients();
   cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
-  disk = join(cluster.dir, "disk");
-  const below = join(cluster.dir, "below");
+  disk = join(outside.path, "disk");
+  const below = join(outside.path, "below");
   for (const directory of [disk, below]) mkdirSync(directory);
   const flags = ["--vfs-case-insensitive", "--attr-timeout=0s", "--config="];
   mount = Bun.spawn(["rclone", "mount", ...flags, below, disk], { env: process.env, stderr: "ignore" });
@@ -35,6 +37,7 @@ afterAll(async () => {
   mount?.kill();
   await mount?.exited;
   await cluster?.stop();
+  outside[Symbol.dispose]();
 });
 
 const namesIn = (name: string) => readdirSync(join(disk, name), { recursive: true }).sort();
