@@ -134,6 +134,9 @@ class Rollback {
     const { runtime } = cluster;
     const { current, stale, away } = this.#machines;
     this.#put(EARLIER, "old");
+    // Otherwise the rolled-back side may have to settle the file, and a file that both sides have written is outside P34.
+    runtime.advanceUntil(() => away.dataHost.disk.store.register(EARLIER) !== undefined, IDLE_MS);
+    runtime.advanceUntil(() => !away.dataHost.disk.store.isFlushing, IDLE_MS);
     this.#switchOff(away);
     runtime.advance(SETTLE_MS);
     runtime.advanceUntil(() => !stale.dataHost.disk.store.isFlushing, IDLE_MS);
