@@ -102,3 +102,18 @@ test("retrying has an end, and an operation's own time limit comes first", async
   ];
   expect(await cluster.until(Promise.all(all.map(timed)))).toEqual([8, 8, 8, 5, 5].map((sec) => ["QUORUM_UNAVAILABLE", sec]));
 });
+
+test.each([
+  ["its time limit", "DEADLINE"],
+  ["its signal", "INTERRUPTED"],
+])("%s ends a large put that waits for a quorum before its upload", async (_, code) => {
+  const { cluster, client } = await made();
+  const { clock, timers } = cluster.runtime;
+  OUTAGES["two DataNodes freeze"](cluster);
+  const stop = new AbortController();
+  timers.after(1_000, () => stop.abort());
+  const beganMs = clock.monotonicMs();
+  const put = client.put("/large", LARGE, code === "DEADLINE" ? { timeoutMs: 1_000 } : { signal: stop.signal });
+  expect(await codeFrom(cluster.until(put))).toBe(code);
+  expect(clock.monotonicMs() - beganMs).toBeCloseTo(1_000, -2);
+});

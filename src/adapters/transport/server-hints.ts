@@ -5,8 +5,9 @@
  * Every server has two ports. People and maps know the address of the gRPC port, but our own programs use the HTTP port. So the
  * gRPC port redirects HTTP requests to it (grpc/port.ts). Then nobody has to load a gRPC library or remember a second address.
  */
+import { unlessAborted } from "../../core/base/concurrency/abort.ts";
 import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../../core/limits.ts";
-import { fetchFrom, unlessAborted } from "./http-requests.ts";
+import { fetchFrom } from "./http-requests.ts";
 import { connectTcp } from "./tcp.ts";
 
 /** The header in which a server with TLS gives its name, in unencrypted replies. */

@@ -6,6 +6,7 @@
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../core/base/checksum.ts";
+import { unlessAborted } from "../../core/base/concurrency/abort.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { fileOf } from "../../core/base/register-name.ts";
@@ -85,7 +86,7 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     const { beginning, filled } = await beginningOf(reader, inlineLimitBytes, request.sizeHintBytes);
     if (filled === 0 || (!isPart && filled <= inlineLimitBytes)) return inlined(beginning.subarray(0, filled));
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
-    const before = await request.beforeChunks();
+    const before = await prepareChunks(request);
     const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
     reader.unread(beginning.subarray(0, filled));
     const chosenBytes = chunkSizeFor(request.fileHintBytes ?? sizeHintBytes, chunkSizeBytes);
@@ -93,6 +94,19 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
   } finally {
     await reader.close();
   }
+}
+
+/** `beforeChunks` may wait for a quorum, so the signal ends that wait, too. It carries the time limit of a put. */
+function prepareChunks(request: UploadRequest): Promise<StoredBefore> {
+  const { signal } = request;
+  if (signal === undefined) return request.beforeChunks();
+  return unlessAborted(request.beforeChunks(), signal).catch((error: unknown) => {
+    throw signal.aborted && error === signal.reason ? interruptionOf(signal) : error;
+  });
+}
+
+function interruptionOf(signal: AbortSignal | undefined): QdfsError {
+  return signal?.reason instanceof QdfsError ? signal.reason : new QdfsError("INTERRUPTED", "interrupted");
 }
 
 /** Reads the whole content, or just more than the inline limit. Small files get small buffers, which saves CPU time. */
@@ -201,8 +215,7 @@ class Uploading {
     const sizes = { chunkSizeBytes: this.#chunkSizeBytes, sizeHintBytes };
     const filler = new ChunkFiller({ ...sizes, reader, memory: limits.memory, timers: runtime.timers, failed: this.#failed });
     const { signal } = this.#request;
-    const onAbort = () =>
-      this.#fail(signal?.reason instanceof QdfsError ? signal.reason : new QdfsError("INTERRUPTED", "interrupted"));
+    const onAbort = () => this.#fail(interruptionOf(signal));
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted) onAbort();
     try {

@@ -1,4 +1,5 @@
 /** The client side of chunk transfers over HTTP. Connections are kept and shared: see connections.ts. */
+import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
@@ -12,7 +13,7 @@ import {
 } from "../../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../../core/ports.ts";
 import type { FetchRequest } from "../fetch-options.ts";
-import { HttpRequests, HttpTimeout, httpFailure, unlessAborted } from "../http-requests.ts";
+import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
 import {
   ACCEPT_STRIPE_HEADER,

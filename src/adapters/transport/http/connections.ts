@@ -5,10 +5,10 @@
  */
 
 import { NO_BYTES } from "../../../core/base/bytes.ts";
+import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX } from "../../../core/limits.ts";
 import type { ChunkRequest } from "../../../core/ports.ts";
-import { unlessAborted } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
 

@@ -3,15 +3,16 @@
  * permissions and free space, flushes the file and commits its row. Only the bytes take a shorter way: through the file instead
  * of the socket. If that fails, the request is sent again in the usual way.
  */
+
 import { randomInt } from "node:crypto";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf } from "../../../core/base/checksum.ts";
+import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { CHUNK_BYTES_MAX } from "../../../core/limits.ts";
 import type { LocalChunkFiles } from "../../../core/ports.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
-import { unlessAborted } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { ACCEPT_FILE_HEADER, FILE_STATUS, LOCAL_BYTES_MIN, parseChunkPath, STAGED_HEADER } from "./bulk-wire.ts";
 import { type Allocate, HttpConnections, type HttpReply, type HttpRequest } from "./connections.ts";

@@ -6,12 +6,13 @@
  * Like an HTTP connection, it carries one call at a time. A request is a byte that selects the call, and a delta. The answer is a
  * delta, or an error as text. Whenever the socket is busy, closed or refused, the call goes over HTTP.
  */
+import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
 import { DELTA_BASE_BYTES_MAX, Deltas } from "../../../core/wire/delta.ts";
 import { pathOf } from "../control-methods.ts";
-import { type HttpRequests, unlessAborted } from "../http-requests.ts";
+import type { HttpRequests } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { resolveUrl } from "../peer-addresses.ts";
 import { parseError } from "./errors.ts";

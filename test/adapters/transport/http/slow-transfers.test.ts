@@ -1,8 +1,10 @@
 /** The time limits of chunk transfers, in virtual time. */
+
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
 import { HttpBulkClient, TRANSFER_BYTES_PER_SEC_MIN } from "../../../../src/adapters/transport/http/bulk-client.ts";
-import { HttpRequests, unlessAborted } from "../../../../src/adapters/transport/http-requests.ts";
+import { HttpRequests } from "../../../../src/adapters/transport/http-requests.ts";
+import { unlessAborted } from "../../../../src/core/base/concurrency/abort.ts";
 import { sleep } from "../../../../src/core/base/concurrency/sleep.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_STALL_MS, HTTP_IDLE_MS } from "../../../../src/core/limits.ts";
 import { codeFrom } from "../../../support/refusal.ts";
