@@ -115,7 +115,8 @@ async function fill(): Promise<void> {
     await store.commit({ accepts, trims: [], chunks: [], droppedChunks: [] });
   }
   const cursors = NODES.map((node) => ({ diskId: diskOf(node), sequence: store.sequence }));
-  await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], cursors, map: MAP });
+  // A disk without a time would coordinate no write while a DataNode is away (P59).
+  await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], cursors, map: MAP, writtenAtMs: Date.now() });
   store.close();
   for (const node of NODES.slice(1)) {
     copyFileSync(databaseOf(1), databaseOf(node));
