@@ -96,17 +96,19 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     await until(async () => (await find("alice-id")).revokedAtMs === undefined);
   });
 
-  test.if(kind === "secure")("no other token reads or replaces the record, and its bytes are sealed", async () => {
-    const { client } = served.s3;
-    for (const role of ["reader", "writer", "gateway"]) {
-      const { token } = await newToken(client, [served.address], { name: `a-${role}`, role, prefixes: ["/"], untilMs: 0 });
-      const other = await connect({ addresses: [token], cacheDir: null });
-      const outcomes = await Promise.allSettled([other.read(SIGN_INS), other.put(SIGN_INS, Buffer.from("x"))]);
-      await other.close();
-      expect(outcomes.map(({ reason }) => reason?.code)).toEqual(["ACCESS_DENIED", "ACCESS_DENIED"]);
-    }
-    expect((await storedSignIns(client, undefined, runtime.random).read()).value).toEqual([]);
-  });
+  // A skipped test would count as one that could not run.
+  if (kind === "secure")
+    test("no other token reads or replaces the record, and its bytes are sealed", async () => {
+      const { client } = served.s3;
+      for (const role of ["reader", "writer", "gateway"]) {
+        const { token } = await newToken(client, [served.address], { name: `a-${role}`, role, prefixes: ["/"], untilMs: 0 });
+        const other = await connect({ addresses: [token], cacheDir: null });
+        const outcomes = await Promise.allSettled([other.read(SIGN_INS), other.put(SIGN_INS, Buffer.from("x"))]);
+        await other.close();
+        expect(outcomes.map(({ reason }) => reason?.code)).toEqual(["ACCESS_DENIED", "ACCESS_DENIED"]);
+      }
+      expect((await storedSignIns(client, undefined, runtime.random).read()).value).toEqual([]);
+    });
 
   test("a damaged record begins again, without a change of the users, of the store level or earlier versions", async () => {
     const { client } = served.s3;
