@@ -105,19 +105,6 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     seed: 3,
   },
   {
-    name: "rescan-skipped-when-r-shrinks",
-    wrong: "if the replicas stay the same, nothing is copied, even if R shrinks or W grows (P16)",
-    edits: [
-      {
-        file: "src/core/cluster/map/must-copy.ts",
-        find: "return joins || from.w - left < to.w || to.r < from.r;",
-        replace: "return joins || left > 0;",
-      },
-    ],
-    recipe: "quorum",
-    seed: 60_309,
-  },
-  {
     name: "old-counts-while-joint",
     wrong: "while a quorum changes, replicas are counted over the union of both sets, by the old W and R (P10)",
     edits: [

@@ -38,6 +38,18 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/replica.test.ts",
   },
   {
+    name: "rescan-skipped-when-r-shrinks",
+    wrong: "if the replicas stay the same, nothing is copied, even if R shrinks or W grows (P16); few simulated runs show it",
+    edits: [
+      {
+        file: "src/core/cluster/map/must-copy.ts",
+        find: "return joins || from.w - left < to.w || to.r < from.r;",
+        replace: "return joins || left > 0;",
+      },
+    ],
+    test: "test/core/cluster/quorum-changes.test.ts",
+  },
+  {
     name: "unchosen-value-learned",
     wrong: "catching up learns a value as chosen although only one peer may hold it (P6)",
     edits: [
