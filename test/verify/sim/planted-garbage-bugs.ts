@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_052,
+    seed: 50_109,
   },
   {
     name: "chunks-deleted-without-a-settle",

@@ -93,7 +93,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 12,
+    seed: 15,
   },
   {
     name: "chosen-mark-before-w",
@@ -198,7 +198,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_044,
+    seed: 50_008,
   },
   {
     name: "listing-without-wait",

@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_016,
+    seed: 50_076,
   },
   {
     name: "next-not-promised",
@@ -62,7 +62,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "the next promise serves more than one value (P7)",
     edits: [{ file: "src/datanode/coordinator/file-queue.ts", find: "this.#handed.delete(path);", replace: "" }],
     recipe: "duels",
-    seed: 21,
+    seed: 27,
   },
   {
     name: "next-before-chosen",
@@ -83,7 +83,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_033,
+    seed: 50_115,
   },
   {
     name: "combined-before-chosen",
