@@ -28,9 +28,9 @@ test.each([
     const request = { client, buckets: new Buckets(client, cluster.runtime), runtime: cluster.runtime, by: "anna" };
     await cluster.until(request.buckets.create("cache", "anna"));
     await cluster.until(request.buckets.changeEverywhere("cache", () => ({ hasNoTrash }), "anna"));
-    expect(await cluster.until(checkOverwrite(request, "/cache/a"))).toEqual({ exists: false, isPermanentlyLost: false });
+    expect(await cluster.until(checkOverwrite(request, "/cache/a"))).toEqual({ exists: false, isLostForGood: false });
     await cluster.until(client.put("/cache/a", Buffer.from("1")));
-    expect(await cluster.until(checkOverwrite(request, "/cache/a"))).toEqual({ exists: true, isPermanentlyLost: isPermanent });
+    expect(await cluster.until(checkOverwrite(request, "/cache/a"))).toEqual({ exists: true, isLostForGood: isPermanent });
     if (isPermanent) await expect(cluster.until(remove(request, "/cache/a", true))).rejects.toThrow("a was not deleted");
     expect(await cluster.until(remove(request, "/cache/a", !isPermanent))).toMatchObject({ isInTrash: !isPermanent });
   },

@@ -135,7 +135,7 @@ export async function details(request: ConsoleRequest, path: string): Promise<Fi
     retention: (await may("GetObjectRetention")) ? retention : null,
     hasLegalHold: (await may("GetObjectLegalHold")) ? headers[LOCK.HOLD] === "ON" : null,
     media: mediaOf(path, current)?.kind ?? null,
-    isPermanentlyLost: (await isDeletionPermanent(request, path, current)) !== false,
+    isLostForGood: (await isDeletionPermanent(request, path, current)) !== false,
     mayTag: await maySet("PutObjectTagging", TAGGING, headers[TAGGING] ?? ""),
     mayHold: hasLock && (await maySet("PutObjectLegalHold", LOCK.HOLD, headers[LOCK.HOLD] === "ON" ? "OFF" : "ON")),
     mayWrite: await may("PutObject"),

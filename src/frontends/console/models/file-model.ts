@@ -66,7 +66,7 @@ export interface FileDetails {
   /** How `GET /api/view` shows the file. Null if it does not. */
   readonly media: "image" | "video" | "audio" | "pdf" | null;
   /** See OverwriteCheck. */
-  readonly isPermanentlyLost: boolean;
+  readonly isLostForGood: boolean;
   readonly mayTag: boolean;
   /** Whether the bucket has object lock, and the caller may switch the legal hold. */
   readonly mayHold: boolean;

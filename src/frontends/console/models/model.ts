@@ -209,8 +209,11 @@ export interface FileCopies {
 /** The answer to `GET /api/at-stake`. */
 export interface OverwriteCheck {
   readonly exists: boolean;
-  /** The file exists, and its content would or might be lost permanently if it were deleted or replaced. */
-  readonly isPermanentlyLost: boolean;
+  /**
+   * The file exists, and its content would or might be lost permanently if it were deleted or replaced. Pages of earlier releases
+   * read this field, so its name must stay.
+   */
+  readonly isLostForGood: boolean;
 }
 
 /** A part of the answer to `POST /api/remove`. */

@@ -74,6 +74,6 @@ export async function checkOverwrite(store: Store, path: string): Promise<Overwr
   const current = await store.client.head(path);
   return {
     exists: current !== undefined,
-    isPermanentlyLost: current !== undefined && (await isDeletionPermanent(store, path, current)) !== false,
+    isLostForGood: current !== undefined && (await isDeletionPermanent(store, path, current)) !== false,
   };
 }

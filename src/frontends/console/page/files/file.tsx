@@ -227,7 +227,7 @@ function Versions({ path, newest, file, mayRestore }: VersionsProps) {
                     kind="bare"
                     title={`Restore version ${version} of ${nameOf(path)}?`}
                     action="Restore"
-                    undo={file?.isPermanentlyLost ? null : undo}
+                    undo={file?.isLostForGood ? null : undo}
                     onConfirm={() => restore(version)}
                   >
                     <p>A copy of this version becomes the current one.</p>

@@ -116,7 +116,7 @@ async function createFolder({ path }: Upload): Promise<State> {
 async function store(upload: Upload, file: File, signal: AbortSignal): Promise<State> {
   const { path, replaces } = upload;
   const now = await ask<OverwriteCheck>("at-stake", { path }, { signal });
-  if (now.exists && (replaces === undefined || (now.isPermanentlyLost && !replaces.isPermanentlyLost))) {
+  if (now.exists && (replaces === undefined || (now.isLostForGood && !replaces.isLostForGood))) {
     upload.replaces = now;
     return "asking";
   }

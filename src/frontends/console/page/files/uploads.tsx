@@ -42,7 +42,7 @@ export function UploadQueue() {
     ...others.filter(([some]) => some.length > 0).map(([some, what]) => `${formatCount(some.length)} ${what}`),
   ];
   const open = [asking, failed, sending, waiting].flat();
-  const isPermanent = asking.some(({ replaces }) => replaces?.isPermanentlyLost);
+  const isPermanent = asking.some(({ replaces }) => replaces?.isLostForGood);
   return (
     <section
       class={`banner report${failed.length + asking.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
@@ -88,7 +88,7 @@ export function UploadQueue() {
 function OneUpload({ upload }: { readonly upload: Upload }) {
   const { path, file, state, sentBytes, failure, replaces } = upload;
   const [name, size] = [nameOf(path), formatSize(file?.size ?? 0)];
-  const consequence = replaces?.isPermanentlyLost
+  const consequence = replaces?.isLostForGood
     ? "Replacing it cannot be undone."
     : "If you replace it, you can restore its version for as long as the bucket keeps it.";
   const words: Partial<Record<Upload["state"], string>> = {
@@ -97,7 +97,7 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
     asking: `This file exists. ${consequence}`,
     failed: failure,
   };
-  const action = state === "failed" ? "Retry" : replaces?.isPermanentlyLost ? "Replace permanently" : "Replace";
+  const action = state === "failed" ? "Retry" : replaces?.isLostForGood ? "Replace permanently" : "Replace";
   return (
     <li>
       <span>
