@@ -16,6 +16,8 @@ export const FOURTH_RELEASE = { commit: "1801e9aa", level: 4 } as const;
 export const FIFTH_RELEASE = { commit: "cd9c0783", level: 4 } as const;
 /** Version 0.5.0. It adds backups (format 1), reads of the past, single sign-on and the gRPC service `Files`. */
 export const SIXTH_RELEASE = { commit: "98b6e87b", level: 4 } as const;
+/** It adds provisioning files, strict buckets and the role `editor`, and knows store level 4. */
+export const RELEASE_0_6_0 = { commit: "95bd672f", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {
