@@ -26,6 +26,11 @@ const SERVERS_MAX = 1_000;
 const DIGEST_CHARS = 12;
 export const RECORD_TIMEOUT_MS = 2_000;
 
+/** The kind and the name of entries, and the names of some of their fields. The field `absent` stands for the entry itself. */
+const StoredOutline = v.array(v.tuple([v.string(), v.string(), v.array(v.string())]));
+export type Outline = v.InferOutput<typeof StoredOutline>;
+
+/** Release 0.6.0 keeps `origin`, `files`, `main` and `disabled` without reading them. */
 const Stored = v.looseObject({
   salt: v.string(),
   /** The process that is applying a file (lease.ts). */
@@ -33,13 +38,19 @@ const Stored = v.looseObject({
   renewedAtMs: v.number(),
   /** The history of each field, by the digest of its name. A value is its digest and the indexes of the servers at that place. */
   fields: v.record(v.string(), v.array(v.tuple([v.string(), v.array(v.number())]))),
-  /** Each server, and why its file could not be applied. A single server has the name "". */
-  servers: v.array(v.looseObject({ name: v.string(), problem: v.optional(v.string()) })),
+  /** Each server, why its file could not be applied, and a digest of that file's host and path. A single server has the name "". */
+  servers: v.array(v.looseObject({ name: v.string(), problem: v.optional(v.string()), origin: v.optional(v.string()) })),
   /** The buckets that a run has begun to create. */
   begun: v.array(v.string()),
   /** The last file that was applied completely, or "". `entries` has the kind, the name and the stated fields of its entries. */
   file: v.string(),
-  entries: v.array(v.tuple([v.string(), v.string(), v.array(v.string())])),
+  entries: StoredOutline,
+  /** What each file states, and the rights and rules that it has dropped and that the store still had at its last run. */
+  files: v.optional(v.array(v.looseObject({ path: v.string(), stated: StoredOutline, dropped: StoredOutline }))),
+  /** What the file with `prune` has adopted, and the dropped rights that had to stay, because they also restrict. */
+  main: v.optional(v.looseObject({ adopted: StoredOutline, kept: StoredOutline })),
+  /** The access keys that pruning has disabled, each with a stamp that changes when somebody enables and disables it again. */
+  disabled: v.optional(v.array(v.tuple([v.string(), v.string()]))),
 });
 export type ProvisionRecord = v.InferOutput<typeof Stored>;
 
