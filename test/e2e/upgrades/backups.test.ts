@@ -1,4 +1,4 @@
-/** Backup format 1 is released: this version and 0.5.0 verify, continue, expire and restore what the other has written. */
+/** Backup format 1 is released: this version and earlier ones verify, continue, expire and restore what the other has written. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
@@ -6,13 +6,16 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_6_0, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");
+const RELEASES = { "0.5.0": SIXTH_RELEASE, "0.6.0": RELEASE_0_6_0 };
+
+const binaryOf = (version) => (version === "this version" ? builtBinary() : releaseOf(RELEASES[version].commit));
 
 test.if(LONG)("the period, exemptions and pins outlast a run of 0.5.0, which is not mistaken for a rollback", async () => {
   const old = releaseOf(SIXTH_RELEASE.commit);
@@ -34,9 +37,13 @@ test.if(LONG)("the period, exemptions and pins outlast a run of 0.5.0, which is 
   expect((await run("doctor")).stdout.toString()).toContain('on the cron schedule "0 3 * * *"');
 });
 
-test.if(LONG).each(["0.5.0", "this version"])("a backup that %s began is continued and restored by the other", async (first) => {
-  const binaries = [releaseOf(SIXTH_RELEASE.commit), builtBinary()];
-  const [writer, reader] = first === "0.5.0" ? binaries : binaries.toReversed();
+test.if(LONG).each([
+  ["0.5.0", "this version"],
+  ["this version", "0.5.0"],
+  ["0.6.0", "this version"],
+  ["this version", "0.6.0"],
+])("a backup that %s began is continued and restored by %s", async (first, second) => {
+  const [writer, reader] = [first, second].map(binaryOf);
   using dir = scratch();
   const backup = [join(dir.path, "backup"), "--backup-key", join(dir.path, "key")];
   await using store = await startCluster({ ...ONE, binary: writer });
@@ -74,7 +81,6 @@ test.if(LONG).each([
   ["0.5.0", "this version", ["--to"]],
   ["this version", "this version", ["--to"]],
 ])("after %s was killed inside a large file, %s continues with %j, and 0.5.0 restores it", async (first, second, actions) => {
-  const binaries = { "0.5.0": releaseOf(SIXTH_RELEASE.commit), "this version": builtBinary() };
   using dir = scratch();
   const [target, local] = [join(dir.path, "backup"), join(dir.path, "large")];
   const backup = [target, "--backup-key", join(dir.path, "key")];
@@ -82,18 +88,18 @@ test.if(LONG).each([
   const [journal, pack] = [/^lists\/0{8}-\w+\/\d+$/, /^packs\/\w+$/];
   const content = randomBytes(150 * 2 ** 20);
   await Bun.write(local, content);
-  await using store = await startCluster({ ...ONE, binary: binaries["0.5.0"] });
+  await using store = await startCluster({ ...ONE, binary: binaryOf("0.5.0") });
   await store.ok(["backup", "--init", "--to", ...backup]);
   await store.ok(["put", local, "/photos/large"]);
 
-  await using run = Bun.spawn([binaries[first], "backup", "--to", ...backup], { env: store.env, stdout: "ignore" });
+  await using run = Bun.spawn([binaryOf(first), "backup", "--to", ...backup], { env: store.env, stdout: "ignore" });
   await until(() => namesLike(first === "0.5.0" ? pack : journal).length > 0);
   run.kill("SIGKILL");
   await run.exited;
   expect(namesLike(/^generations\/./)).toHaveLength(1);
   const left = namesLike(pack);
   for (const action of actions) {
-    const { exit, stderr } = await runCommand(binaries[second], ["backup", action, ...backup], { env: store.env });
+    const { exit, stderr } = await runCommand(binaryOf(second), ["backup", action, ...backup], { env: store.env });
     expect(exit, stderr).toBe(0);
     if (action === "--expire") expect([namesLike(journal), namesLike(pack)]).toEqual([[], []]);
   }
