@@ -13,8 +13,16 @@ const HINTS = [
   [UNQUOTED, 'text needs straight quotes, as in host = "10.0.0.1"'],
   [UNQUOTED_NAME, 'a name with special characters needs quotes, as in [users."anna@example.com"]'],
 ] as const;
-/** Strings and comments, which may contain any of the other tokens: brackets and line breaks. */
-const TOKENS = /"""(?:\\[\s\S]|[^\\])*?(?:"{3,5}|$)|'''[\s\S]*?(?:'{3,5}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\n]*|[[\]{}\n]/g;
+/** Strings and comments, which may contain any of the other tokens. */
+const OPAQUE = /"""(?:\\[\s\S]|[^\\])*?(?:"{3,5}|$)|'''[\s\S]*?(?:'{3,5}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\n]*/;
+const TOKENS = tokensWith(/[[\]{}\n.,=]/);
+/** A bare key is matched together with the sign after it, so it never looks like a number. */
+const WORDS = tokensWith(/[\w+.:-]+(?:[ \t]*[=.])?/);
+const NUMBER = /^[+-]?(?:\d[\d_]*(?:\.[\d_]+)?(?:e[+-]?[\d_]+)?|0[xob][\da-f_]+|inf|nan)$/i;
+/** Each dot of a key and each bracket may begin a table or a list, which costs the parser hundreds of bytes. */
+const PARTS_MAX = 250_000;
+export const DEPTH_MAX = 32;
+export const TOO_DEEP = `tables and lists may be nested only ${DEPTH_MAX} levels deep`;
 
 export type Table = Readonly<Record<string, unknown>>;
 
@@ -22,6 +30,8 @@ export interface TomlFile {
   readonly root: Table;
   /** `FILE:LINE` of a key, given with the tables above it. */
   locationOf(keys: readonly string[]): string;
+  /** The same as `root`, but each number is the text that it is written as. */
+  spelled(): unknown;
 }
 
 /** @throws QdfsError LOCAL_FILE; BAD_USAGE: it is not TOML */
@@ -31,6 +41,9 @@ export function readTomlFile(file: string): TomlFile {
 
 /** `file` is what errors call the text. @throws QdfsError BAD_USAGE */
 export function parseTomlFile(text: string, file: string): TomlFile {
+  requireBounded(text, file);
+  let spelled: Table | undefined;
+  const quoteNumbers = (): string => text.replace(WORDS, (word) => (NUMBER.test(word) ? `"${word}"` : word));
   const lines = text.split("\n");
   const locationAfter = (isBefore: (root: Table) => boolean): string => {
     const starts = statementStarts(text);
@@ -44,12 +57,35 @@ export function parseTomlFile(text: string, file: string): TomlFile {
     return `${file}:${text.slice(0, starts[low]).split("\n").length}`;
   };
   try {
-    return { root: parse(text), locationOf: (keys) => locationAfter((root) => valueAt(root, keys) === undefined) };
+    return {
+      root: parse(text),
+      locationOf: (keys) => locationAfter((root) => valueAt(root, keys) === undefined),
+      spelled: () => (spelled ??= parseIfValid(quoteNumbers()) ?? {}),
+    };
   } catch (error) {
     // Strip the input that the parser quotes in its message, because it may be a secret token.
     const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
     const [, hint] = HINTS.find(([mistake]) => lines.some((line) => mistake.test(line))) ?? [];
     throw new QdfsError("BAD_USAGE", `${locationAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
+  }
+}
+
+function tokensWith(others: RegExp): RegExp {
+  return new RegExp(`${OPAQUE.source}|${others.source}`, "g");
+}
+
+/** Refuses a text that would exhaust the parser's stack or memory. */
+function requireBounded(text: string, file: string): void {
+  let [brackets, dots, parts] = [0, 0, 0];
+  for (const { 0: token, index } of text.matchAll(TOKENS)) {
+    if (token === "." || token === "[" || token === "{") parts += 1;
+    if (token === ".") dots += 1;
+    else if (token === "[" || token === "{") brackets += 1;
+    else if (token === "]" || token === "}") brackets -= 1;
+    else if ("\n,=".includes(token)) dots = 0;
+    if (Math.max(brackets, dots) <= DEPTH_MAX && parts <= PARTS_MAX) continue;
+    const why = parts > PARTS_MAX ? `a file may have only ${PARTS_MAX} tables, lists and parts of dotted keys` : TOO_DEEP;
+    throw new QdfsError("BAD_USAGE", `${file}:${text.slice(0, index).split("\n").length}: ${why}`);
   }
 }
 

@@ -5,6 +5,7 @@ import { hintFor, requireXmlText, type XmlShape } from "../../frontends/s3-proto
 import { isTable, type Table } from "../config/toml-file.ts";
 import { nearestOf } from "../parsing/nearest.ts";
 import { type Place, parseCheckedJson } from "./source.ts";
+import { textAt } from "./spelling.ts";
 
 const RENAMED: ReadonlyMap<string, string> = new Map(Object.entries({ Queue: "QueueArn", S3Key: "Key" }));
 /** The elements that are numbers or booleans in JSON. */
@@ -16,6 +17,10 @@ const BESIDE_POLICY: readonly string[] = ["PolicyName", "CreateDate", "UpdateDat
 
 /** A document, given as a table or as a string with JSON. `wrapper` is the key in which `aws s3api get-…` prints it. */
 export function documentIn(given: unknown, place: Place, wrapper: string): Table {
+  return unwrapped(given, place, wrapper)[0];
+}
+
+function unwrapped(given: unknown, place: Place, wrapper: string): readonly [Table, Place] {
   const why = typeof given === "string" ? jsonMistakeIn(given) : undefined;
   if (why !== undefined) throw place.mistake(`the string must be JSON or "off". In the string, ${why}`);
   const document: unknown = typeof given === "string" ? parseCheckedJson(given, (text) => place.mistake(text)).root : given;
@@ -24,11 +29,12 @@ export function documentIn(given: unknown, place: Place, wrapper: string): Table
     Object.keys(document)
       .filter((key) => !BESIDE_POLICY.includes(key))
       .join() === wrapper;
-  return isWrapped ? documentIn(document[wrapper], place.at(wrapper), "") : document;
+  return isWrapped ? unwrapped(document[wrapper], place.at(wrapper), "") : [document, place];
 }
 
 export function xmlIn(given: unknown, shape: XmlShape, place: Place): XmlNode {
-  const node = nodeOf(documentIn(given, place, shape.name), shape, place);
+  const [document, within] = unwrapped(given, place, shape.name);
+  const node = nodeOf(document, shape, within);
   requireXmlText(node);
   return node;
 }
@@ -39,7 +45,8 @@ function nodeOf(value: unknown, shape: XmlShape, place: Place): XmlNode {
   const node = new XmlNode(shape.name);
   if (shape.children.length === 0) {
     if (isTable(value) || Array.isArray(value)) throw place.mistake(`${shape.name} takes a single value`);
-    node.text = shape.name === "Date" ? timeText(value) : String(value);
+    if (shape.name === "Date") node.text = timeText(value);
+    else node.text = NOT_TEXT.test(shape.name) ? String(value) : textAt(value, place);
     return node;
   }
   if (!isTable(value)) throw place.mistake(`${shape.name} takes a table`);

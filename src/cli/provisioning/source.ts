@@ -5,11 +5,9 @@ import { jsonMistakeIn, keyOffsetsIn } from "../../core/base/json-mistake.ts";
 import { decodeText } from "../../core/base/saved-file.ts";
 import { isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
 import { type Environment, readSmallFile, STDIN } from "../../host/local/small-file.ts";
-import { parseTomlFile, type TomlFile } from "../config/toml-file.ts";
+import { DEPTH_MAX, parseTomlFile, TOO_DEEP, type TomlFile } from "../config/toml-file.ts";
 
 const SIZE_BYTES_MAX = 4 * 1024 * 1024;
-const DEPTH_MAX = 32;
-const TOO_DEEP = `tables and lists may be nested only ${DEPTH_MAX} levels deep`;
 const TEXT_VARIABLE = "QDFS_PROVISION_TEXT";
 
 export interface Source extends TomlFile {
@@ -44,7 +42,12 @@ function parseJsonFile(text: string, name: string): TomlFile {
   if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name}:${why}`);
   const locationAt = (offset = 0): string => `${name}:${text.slice(0, offset).split("\n").length}`;
   const { root, offsets } = parseCheckedJson(text, (why, offset) => new QdfsError("BAD_USAGE", `${locationAt(offset)}: ${why}`));
-  return { root: root as TomlFile["root"], locationOf: (keys) => locationAt(offsets.get(JSON.stringify(keys))) };
+  let spelled: unknown;
+  return {
+    root: root as TomlFile["root"],
+    locationOf: (keys) => locationAt(offsets.get(JSON.stringify(keys))),
+    spelled: () => (spelled ??= spelledJson(text)),
+  };
 }
 
 /** Parses valid JSON, and finds the offsets of its keys. JSON.parse alone would silently drop the first of two equal keys. */
@@ -64,6 +67,13 @@ export function parseCheckedJson(
   return { root, offsets };
 }
 
+/** Parses valid JSON, and leaves each number as the text that it is written as. */
+export function spelledJson(text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) =>
+    typeof value === "number" ? context?.source : value,
+  );
+}
+
 function isTooDeep(value: unknown, depth = 0): boolean {
   if (typeof value !== "object" || value === null) return false;
   return depth >= DEPTH_MAX || Object.values(value).some((part) => isTooDeep(part, depth + 1));
@@ -72,26 +82,26 @@ function isTooDeep(value: unknown, depth = 0): boolean {
 /** A place in a provisioning file: a table or a key, which need not exist. */
 export class Place {
   readonly source: Source;
-  readonly #keys: readonly string[];
+  readonly keys: readonly string[];
 
   constructor(source: Source, keys: readonly string[] = []) {
     this.source = source;
-    this.#keys = keys;
+    this.keys = keys;
   }
 
   at(...keys: readonly string[]): Place {
-    return new Place(this.source, [...this.#keys, ...keys]);
+    return new Place(this.source, [...this.keys, ...keys]);
   }
 
   /** An error that begins with the line of this place, or of the nearest table above it that exists. */
   mistake(why: string, code: QdfsError["code"] = "BAD_USAGE"): QdfsError {
     let value: unknown = this.source.root;
-    const existing = this.#keys.filter((key) => {
+    const existing = this.keys.filter((key) => {
       value = new Map(Object.entries(typeof value === "object" ? (value ?? {}) : {})).get(key);
       return value !== undefined;
     });
     const origin = this.source.locationOf(existing);
-    return new QdfsError(code, `${origin}: ${this.#keys.slice(0, 3).map(formatKey).join(".")}: ${why}`, { origin });
+    return new QdfsError(code, `${origin}: ${this.keys.slice(0, 3).map(formatKey).join(".")}: ${why}`, { origin });
   }
 
   /** Runs `work`, and reports a refusal as a mistake at this place. */
