@@ -132,7 +132,7 @@ class UserRmCommand extends UserCommand {
   readonly name = Option.String({ name: "NAME" });
 
   override async run(output: Output): Promise<Exit> {
-    await this.withUsers((users) => users.remove(this.name));
+    await this.revoking(output, (users) => users.remove(this.name));
     output.row({ name: this.name, removed: true }, `${this.name} is removed`);
     return Exit.DONE;
   }
@@ -144,7 +144,7 @@ abstract class UserStatusCommand extends UserCommand {
 
   override async run(output: Output): Promise<Exit> {
     const { name, enabled } = this;
-    const reasons = await this.withUsers(async (users, nowMs) => {
+    const reasons = await this.revoking(output, async (users, nowMs) => {
       await users.setEnabled(name, enabled);
       return enabled ? refusalReasons(await users.list(), name, nowMs) : [];
     });
@@ -219,7 +219,7 @@ class UserSecretKeyCommand extends UserSecretCommand {
 
   override async run(output: Output): Promise<Exit> {
     const given = this.givenSecret(output);
-    const credentials = await this.withUsers((users) => users.setSecret(this.name, given));
+    const credentials = await this.revoking(output, (users) => users.setSecret(this.name, given));
     output.notice(`the secret key of ${this.name} is set`);
     printCredentials(output, credentials, given === undefined);
     return Exit.DONE;

@@ -8,9 +8,10 @@ import { describeDifferences } from "../../iam/users/differences.ts";
 import { listingOf } from "../../iam/users/listing.ts";
 import { policyNamed } from "../../iam/users/named-policies.ts";
 import { revokedName, revokeSessions } from "../../iam/users/sign-ins.ts";
+import { stillDeclared } from "../../iam/users/still-declared.ts";
 import { explainAccess, QuestionError } from "../../s3/gateway/explain.ts";
 import { text } from "../buckets/query.ts";
-import type { AccessDecision, UserCredentials, UserListing } from "../models/admin-model.ts";
+import type { AccessDecision, UserCredentials, UserListing, UsersChanged } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atFields, changedMeanwhile, type FieldsByRefusal, fieldError, fieldsIn, isOn, markedError } from "../requests/fields.ts";
 import { setGrant, wantedGrant } from "./grant-changes.ts";
@@ -20,11 +21,15 @@ export async function changeUsers(
   { client, runtime, rights, by, record }: ConsoleRequest,
   fields: FieldsByRefusal,
   ...steps: readonly (changes.Change | false)[]
-): Promise<object> {
+): Promise<UsersChanged> {
   const change = rights.guarded(changes.inOrder(...steps.filter((step) => step !== false)));
   const result = await atFields(fields, new UserAdministration(client, runtime, by).change(change));
   if (record !== undefined) record.changes = describeDifferences(result);
-  return {};
+  const warnings = await stillDeclared(client, result);
+  if (warnings.length === 0) return {};
+  // Other users can neither edit the file, nor need to know its path.
+  if (!rights.isManager) return { warning: "Warning: a provisioning file may undo this change. Tell an administrator about it." };
+  return { warning: warnings.map((warning) => `Warning: ${warning.replaceAll("`", '"')}.`).join(" ") };
 }
 
 export async function listUsers({ client, runtime }: ConsoleRequest): Promise<UserListing> {
@@ -69,14 +74,14 @@ export async function changeUser(request: ConsoleRequest, name: string): Promise
   );
 }
 
-export async function replaceSecret(request: ConsoleRequest, name: string): Promise<UserCredentials> {
+export async function replaceSecret(request: ConsoleRequest, name: string): Promise<UserCredentials & UsersChanged> {
   const sent = await fieldsIn(request, ["secretKey"]);
   // The change ends the caller's session, and with it the view that would show a generated secret.
   if (!sent.secretKey && name === request.rights.user)
     throw fieldError("secretKey", "Enter your new secret key yourself, because you need it to sign in again at once.");
   const secretKey = sent.secretKey || changes.drawSecret(request.runtime.random);
-  await changeUsers(request, { InvalidSecretKey: "secretKey" }, changes.setUserSecret(name, secretKey));
-  return { accessKey: name, secretKey };
+  const changed = await changeUsers(request, { InvalidSecretKey: "secretKey" }, changes.setUserSecret(name, secretKey));
+  return { accessKey: name, secretKey, ...changed };
 }
 
 /** A session alone is not enough, or whoever finds an open browser could take the user over. */

@@ -7,6 +7,12 @@ export type {
   UserListing,
 } from "../../../client/user-types.ts";
 
+/** A part of the answer to each change of the users. */
+export interface UsersChanged {
+  /** Sentences that say that a provisioning file still declares what the change has revoked. */
+  readonly warning?: string;
+}
+
 /** The values of a form, by the names of its fields. */
 export type FormFields = Readonly<Record<string, string>>;
 

@@ -21,6 +21,7 @@ import { peopleCalled, readSignIns } from "./people.ts";
 import { usersPolicyWarnings } from "./policy-warnings.ts";
 import { notAdopted, UserRegister, type UsersRuntime, type UsersSnapshot } from "./register.ts";
 import { revokedName, revokeSessions, signInsUnderNewKeys } from "./sign-ins.ts";
+import type { StoredChange } from "./still-declared.ts";
 
 /** The users that are in force. @throws QdfsError ACCESS_DENIED: the client is not an admin; UsersError NotAdopted */
 export async function readUsers(client: Client, runtime: UsersRuntime): Promise<Users> {
@@ -33,12 +34,14 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   readonly #client: Client;
   readonly #runtime: UsersRuntime;
   readonly #by: string | undefined;
+  readonly #onChange: ((change: StoredChange) => void) | undefined;
 
   /** `by` is recorded as the author of changes in an open cluster. */
-  constructor(client: Client, runtime: UsersRuntime, by?: string) {
+  constructor(client: Client, runtime: UsersRuntime, by?: string, onChange?: (change: StoredChange) => void) {
     this.#client = client;
     this.#runtime = runtime;
     this.#by = by;
+    this.#onChange = onChange;
   }
 
   async list(): Promise<Api.UserListing> {
@@ -235,12 +238,14 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   }
 
   /** Stores the steps as one atomic change. */
-  async change(...steps: readonly changes.Change[]): Promise<{ readonly before: Users; readonly after: Users }> {
+  async change(...steps: readonly changes.Change[]): Promise<StoredChange> {
     const { isS3Key } = await this.context();
-    return await (await this.#register()).change(changes.inOrder(...steps), {
+    const stored = await (await this.#register()).change(changes.inOrder(...steps), {
       isS3Key,
       ...(this.#by !== undefined && { by: this.#by }),
     });
+    this.#onChange?.(stored);
+    return stored;
   }
 
   async #register(): Promise<UserRegister> {

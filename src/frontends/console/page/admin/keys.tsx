@@ -1,5 +1,6 @@
 /** The access keys of S3 clients. A user sees its own service accounts instead. */
 
+import type { UsersChanged } from "../../models/admin-model.ts";
 import type { Bucket, Key, Keys, NewKey } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
@@ -41,7 +42,9 @@ export function KeysView() {
 function OwnSecret() {
   const change = async ({ repeated, ...fields }: Fields): Promise<void> => {
     if (repeated !== fields.secretKey) throw new Refusal("The two new secret keys differ.", "repeated");
-    await post("own-secret", {}, fields);
+    const { warning } = await post<UsersChanged>("own-secret", {}, fields);
+    // The session has ended, so the sign-in form would replace a notice in the page.
+    if (warning !== undefined) alert(warning);
     location.reload();
   };
   return (

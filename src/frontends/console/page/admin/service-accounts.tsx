@@ -1,7 +1,7 @@
 /** The service accounts of one user. */
 
 import { useState } from "preact/hooks";
-import type { ServiceAccountSummary, UserCredentials } from "../../models/admin-model.ts";
+import type { ServiceAccountSummary, UserCredentials, UsersChanged } from "../../models/admin-model.ts";
 import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, TextArea } from "../common/form.tsx";
 import { Failure, useNotice, Warnings } from "../common/notice.tsx";
@@ -12,6 +12,7 @@ import { when } from "../common/times.ts";
 import { AccessButton } from "../sharing/access.tsx";
 import { GrantFields, Grants, withTypedPath } from "../sharing/grants.tsx";
 import { useSecretDialog } from "./secret-dialog.tsx";
+import { withWarning } from "./with-warning.ts";
 
 export const LIFETIMES = [
   ["", "Never"],
@@ -37,13 +38,16 @@ export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: str
   };
   const save = async (fields: Fields): Promise<void> => {
     const accessKey = edited?.accessKey;
-    if (accessKey === undefined) show(await post<UserCredentials>("create-service-account", { user }, withTypedPath(fields)));
-    else await post("change-service-account", { accessKey }, fields);
-    close(accessKey === undefined ? "" : `The service account ${accessKey} is saved.`);
+    if (accessKey === undefined) {
+      show(await post<UserCredentials>("create-service-account", { user }, withTypedPath(fields)));
+      return close("");
+    }
+    const changed = await post<UsersChanged>("change-service-account", { accessKey }, fields);
+    close(withWarning(`The service account ${accessKey} is saved.`, changed));
   };
   const remove = async (accessKey: string): Promise<void> => {
-    await post("remove-service-account", { accessKey });
-    close(`The service account ${accessKey} is deleted.`);
+    const changed = await post<UsersChanged>("remove-service-account", { accessKey });
+    close(withWarning(`The service account ${accessKey} is deleted.`, changed));
   };
   if (isOfRoot && !answer?.length && failure === undefined) return notice;
   const add = answer && !isOfRoot && (

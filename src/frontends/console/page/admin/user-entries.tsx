@@ -2,7 +2,7 @@
 
 import { useEffect } from "preact/hooks";
 import { formatMany } from "../../../../core/base/units.ts";
-import type { UserCredentials, UserListing } from "../../models/admin-model.ts";
+import type { UserCredentials, UserListing, UsersChanged } from "../../models/admin-model.ts";
 import type { GranteeAccess } from "../../models/grant-model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { type Fields, Form, Input, type Question, TextArea } from "../common/form.tsx";
@@ -16,6 +16,7 @@ import { Grants } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
 import { useSecretDialog } from "./secret-dialog.tsx";
 import { ServiceAccounts } from "./service-accounts.tsx";
+import { withWarning } from "./with-warning.ts";
 
 export type Kind = "user" | "group" | "policy";
 
@@ -46,6 +47,14 @@ function namesOf(entries: readonly { readonly name: string }[]): readonly string
   return entries.map(({ name }) => name);
 }
 
+function changeOf(kind: "user" | "group", name: string, onChange: () => void): LinksProps["onChange"] {
+  return async (fields) => {
+    const changed = await post<UsersChanged>(`change-${kind}`, { name }, fields);
+    onChange();
+    return changed;
+  };
+}
+
 function Missing({ kind, name }: { readonly kind: Kind; readonly name: string }) {
   return <SummaryHeader list={LISTS[kind]} icon="user" name={`There is no ${kind} called ${name}.`} />;
 }
@@ -61,7 +70,7 @@ function Chip({ kind, name }: { readonly kind: Kind; readonly name: string }) {
 export function OneUser({ all, name, onChange }: EntryProps) {
   const user = all.users.find((one) => one.name === name);
   if (user === undefined) return <Missing kind="user" name={name} />;
-  const change = (fields: Fields) => post("change-user", { name }, fields).then(onChange);
+  const change = changeOf("user", name, onChange);
   return (
     <>
       <SummaryHeader list={LISTS.user} icon="user" name={name} about="User">
@@ -101,7 +110,7 @@ export function OneUser({ all, name, onChange }: EntryProps) {
 export function OneGroup({ all, name, onChange }: EntryProps) {
   const group = all.groups.find((one) => one.name === name);
   if (group === undefined) return <Missing kind="group" name={name} />;
-  const change = (fields: Fields) => post("change-group", { name }, fields).then(onChange);
+  const change = changeOf("group", name, onChange);
   return (
     <>
       <SummaryHeader
@@ -231,7 +240,7 @@ interface LinksProps {
   /** All names of this kind. */
   readonly all: readonly string[];
   /** Gets one field, such as `add-policy` or `remove-group`. */
-  readonly onChange: (fields: Fields) => Promise<void>;
+  readonly onChange: (fields: Fields) => Promise<UsersChanged>;
 }
 
 const ABOUT_LINKS: Readonly<Record<Kind, string>> = {
@@ -345,8 +354,8 @@ function Switch(props: ActionProps & Pick<LinksProps, "onChange"> & { readonly i
   const say = useSay();
   const verb = isEnabled ? "Disable" : "Enable";
   const toggle = async (): Promise<void> => {
-    await onChange({ status: isEnabled ? "off" : "on" });
-    say(`The ${kind} ${name} is now ${isEnabled ? "disabled" : "enabled"}.`);
+    const changed = await onChange({ status: isEnabled ? "off" : "on" });
+    say(withWarning(`The ${kind} ${name} is now ${isEnabled ? "disabled" : "enabled"}.`, changed));
   };
   return (
     <Setting label="Status" value={<State severity={isEnabled ? "note" : "warning"}>{isEnabled ? "Enabled" : "Disabled"}</State>}>
@@ -368,8 +377,8 @@ function Switch(props: ActionProps & Pick<LinksProps, "onChange"> & { readonly i
 /** `obstacle` says why the entry cannot be deleted now. */
 function Removal({ kind, name, obstacle, children }: ActionProps & { readonly obstacle?: string | false }) {
   const remove = async (): Promise<void> => {
-    await post(`remove-${kind}`, { name });
-    leaveWith(LISTS[kind][0], `The ${kind} ${name} is deleted.`);
+    const changed = await post<UsersChanged>(`remove-${kind}`, { name });
+    leaveWith(LISTS[kind][0], withWarning(`The ${kind} ${name} is deleted.`, changed));
   };
   if (obstacle)
     return (
