@@ -6,8 +6,8 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { homeDirectory } from "../../core/base/home.ts";
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { type Environment, namesProxy } from "./proxy-variables.ts";
+import { Routes } from "./routes.ts";
 
 export interface AwsProfile {
   readonly accessKey: string;
@@ -17,6 +17,8 @@ export interface AwsProfile {
   readonly endpointUrl: string | undefined;
   /** The file with the certificate authorities for TLS. */
   readonly caBundle: string | undefined;
+  /** Present if the environment names a proxy. */
+  readonly routes?: Routes;
 }
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -51,6 +53,7 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
     region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? credentials?.get("region") ?? config.get("region"),
     endpointUrl: variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? config.get("endpoint_url"),
     caBundle: variable("AWS_CA_BUNDLE") ?? config.get("ca_bundle"),
+    ...(namesProxy(env) && { routes: new Routes(env) }),
   };
 }
 

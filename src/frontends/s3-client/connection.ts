@@ -5,8 +5,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
-import { type ClientRequest, request as httpRequest, type IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
+import type { ClientRequest, IncomingMessage } from "node:http";
 import { finished } from "node:stream/promises";
 import { sign } from "aws4";
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
@@ -22,6 +21,7 @@ import { parseXml, type XmlNode } from "../s3-protocol/parse-xml.ts";
 import { gathered } from "../s3-protocol/piece-reader.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
 import { readCaBundle } from "./aws-profile.ts";
+import { defaultRoute, isForeignRefusal, type Route, type Routes } from "./routes.ts";
 
 export interface ConnectionOptions {
   /** `https://HOST[:PORT]` */
@@ -33,6 +33,8 @@ export interface ConnectionOptions {
   readonly region: string;
   /** A file with the certificate authorities that are trusted instead of the usual ones. */
   readonly caBundle?: string | undefined;
+  /** Chooses between a direct connection and a proxy. */
+  readonly routes?: Routes;
   readonly runtime: Pick<Runtime, "timers" | "random">;
   /** Called before the pause that follows a failed try. */
   readonly onRetry?: (failure: QdfsError, tries: number) => void;
@@ -84,7 +86,7 @@ const TRANSIENT_S3_CODES: readonly unknown[] = [
   "OperationAborted",
 ];
 /** The codes of errors that occur before a request is sent, including those of an untrusted certificate. */
-const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
+const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|^ERR_PROXY_TUNNEL$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
 const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
 
 /** A failure that a retry may fix. */
@@ -156,12 +158,13 @@ export class Connection {
    * if it is in the words of S3, its `s3Code`
    */
   async get(path: string, what: string, range?: string): Promise<IncomingMessage> {
-    const answer = await this.#send(path, range);
+    const route = await this.#route();
+    const answer = await this.#send(route, path, range);
     this.#hasAnswered = true;
     const { statusCode: status = 0, headers } = answer;
     this.isMinio ||= /^minio/i.test(String(headers.server));
     if (status === 200 || (status === 206 && range !== undefined)) return answer;
-    throw refusalOf(status, headers, await this.#documentIn(answer), what);
+    throw refusalOf(status, headers, await this.#documentIn(answer), isForeignRefusal(answer) ? what + route.note : what);
   }
 
   /** One try of a GET whose answer is XML, with a root of one of these names. @throws QdfsError like `get` */
@@ -198,7 +201,8 @@ export class Connection {
               whole.responseBytesMax ?? RESPONSE_BYTES_MAX,
             ),
     });
-    const request = this.#open(whole);
+    const route = await this.#route();
+    const request = this.#open(route, whole);
     request.on("response", (answer) => read(answer).then(resolve, reject)).on("error", reject);
     sendBody(request, whole.body);
     try {
@@ -208,8 +212,8 @@ export class Connection {
     } catch (error) {
       request.destroy();
       if (error instanceof Error && "code" in error && NOT_CONNECTED.test(String(error.code)))
-        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} cannot be reached: ${messageOf(error)}`);
-      throw new QdfsError("OUTCOME_UNKNOWN", `${endpoint.origin} did not answer: ${messageOf(error)}`);
+        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin}${route.note} cannot be reached: ${messageOf(error)}`);
+      throw new QdfsError("OUTCOME_UNKNOWN", `${endpoint.origin}${route.note} did not answer: ${messageOf(error)}`);
     }
   }
 
@@ -255,8 +259,13 @@ export class Connection {
     }
   }
 
+  async #route(): Promise<Route> {
+    const { routes, endpoint, runtime } = this.#options;
+    return routes === undefined ? defaultRoute(endpoint) : await routes.to(endpoint, this.#tls, runtime.timers);
+  }
+
   /** Signs a request and opens it. The caller sends the body. */
-  #open(whole: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
+  #open(route: Route, whole: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
     const { method, path, headers, body, unsignedPayload } = whole;
     const { endpoint, accessKey, secretKey, sessionToken, region } = this.#options;
     const content = body && {
@@ -267,26 +276,26 @@ export class Connection {
       { host: endpoint.host, path, method, service: "s3", region, headers: { ...headers, ...content } },
       { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
     );
-    const send = endpoint.protocol === "https:" ? httpsRequest : httpRequest;
-    const hostname = endpoint.hostname.replace(/^\[(.*)\]$/, "$1");
-    return send({ hostname, port: endpoint.port, path, method, headers: { ...signed.headers, ...unsigned }, ...this.#tls });
+    return route.open({ path, method, headers: { ...signed.headers, ...unsigned }, ...this.#tls });
   }
 
-  async #send(path: string, range: string | undefined): Promise<IncomingMessage> {
+  async #send(route: Route, path: string, range: string | undefined): Promise<IncomingMessage> {
     const { endpoint } = this.#options;
     const unsigned = { [ORIGINS]: "true", ...(range !== undefined && { range }) };
     let cancel: Cancel = () => {};
     try {
       return await new Promise<IncomingMessage>((resolve, reject) => {
-        const request = this.#open({ method: "GET", path }, unsigned).on("response", resolve).on("error", reject);
+        const request = this.#open(route, { method: "GET", path }, unsigned).on("response", resolve).on("error", reject);
         cancel = this.#endIfSilent(request);
         request.end();
       });
     } catch (error) {
       if (isOperatingFailure(error)) throw error;
-      const message = `${endpoint.origin} cannot be reached: ${messageOf(error)}`;
+      const message = `${endpoint.origin}${route.note} cannot be reached: ${messageOf(error)}`;
       if (/WRONG_VERSION_NUMBER/.test(message))
-        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} does not speak TLS`, { hint: `try http://${endpoint.host}` });
+        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin}${route.note} does not speak TLS`, {
+          hint: `try http://${endpoint.host}`,
+        });
       // Waiting does not help against a mistyped address or a wrong certificate.
       const isTransient = this.#hasAnswered || (error instanceof Error && "code" in error && CUT_OFF.includes(error.code));
       throw new (isTransient ? TransientError : QdfsError)("NODE_UNREACHABLE", message);
