@@ -7,7 +7,7 @@ import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import { redacted } from "../../core/base/redact.ts";
 import { BACKUP_RUNS } from "../../core/base/register-name.ts";
-import type { BackupFinding } from "../../core/cluster/health/backup-status.ts";
+import { type BackupFinding, RULES_UNKNOWN } from "../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
@@ -31,6 +31,8 @@ const Schedule = v.looseObject({
   keepMs: v.nullish(v.number()),
 });
 
+const Findings = v.optional(v.array(v.object({ kind: v.string(), what: v.string() })));
+
 const TargetRecord = v.looseObject({
   target: v.string(),
   /** The URL that an `s3://` name stands for. The same name can mean another bucket at another service. */
@@ -41,7 +43,9 @@ const TargetRecord = v.looseObject({
   /** When the latest successful run began. The backup holds everything that was written before that time. */
   successAtMs: v.optional(v.number()),
   problem: v.optional(v.string()),
-  findings: v.optional(v.array(v.object({ kind: v.string(), what: v.string() }))),
+  findings: Findings,
+  /** Findings that are stored apart, because servers of 0.6.0 raise an alert for any kind that they do not know. */
+  notes: Findings,
   /** The latest generation. The ID tells disks apart that take turns at one mount point. */
   newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number() })),
   pinned: v.optional(v.string()),
@@ -134,7 +138,7 @@ function outcomeOf(run: BackupRun, before: TargetRecord, nowMs: number): Partial
     ranAtMs: nowMs,
     ...((run.newest || !before.newest) && isS3Name && run.address && { address: recordedName(run.address) }),
     ...((run.newest || !before.newest) && { targetFlags: flags.length > 0 ? flags : undefined }),
-    ...(run.newest && { newest: run.newest, findings: findingsOf(run, before) }),
+    ...(run.newest && { newest: run.newest, ...findingsOf(run, before) }),
     problem: problem && redacted(problem).slice(0, TEXT_LENGTH_MAX),
     ...(problem === undefined && { successAtMs: startedAtMs }),
     ...(pinned !== undefined && { pinned: pinned?.slice(0, PINS_LENGTH_MAX) }),
@@ -144,7 +148,7 @@ function outcomeOf(run: BackupRun, before: TargetRecord, nowMs: number): Partial
 }
 
 /** A target that has lost its newest generations looks intact. Only the store notices that a number is used again. */
-function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: TargetRecord): BackupFinding[] {
+function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: TargetRecord): Partial<TargetRecord> {
   const all = findings.map(({ kind, what }) => ({ kind, what: redacted(what).slice(0, TEXT_LENGTH_MAX) }));
   const last = (before.ranAtMs ?? 0) <= startedAtMs ? before.newest : undefined;
   if (newest !== undefined && last?.backupId === newest.backupId && last.number >= newest.number)
@@ -152,7 +156,8 @@ function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: T
       kind: "backup-damaged",
       what: `the generations from number ${newest.number} on had vanished before the latest run`,
     });
-  return all;
+  const notes = all.filter(({ kind }) => kind === RULES_UNKNOWN);
+  return { findings: all.filter((found) => !notes.includes(found)), notes: notes.length > 0 ? notes : undefined };
 }
 
 /** The record of a target, which is empty if the target is new. @throws QdfsError as a read */

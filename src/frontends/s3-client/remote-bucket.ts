@@ -20,7 +20,7 @@ import type { OpenedObject, SettingName, SourceBucket } from "./source.ts";
 
 const OBJECTS = { query: "list-type=2", root: "ListBucketResult", parse: parseObjectsPage };
 const VERSIONS = { query: "versions", root: "ListVersionsResult", parse: parseVersionsPage };
-const SETTINGS: Readonly<Record<SettingName, readonly string[]>> = {
+export const SETTING_ROOTS: Readonly<Record<SettingName, readonly string[]>> = {
   versioning: ["VersioningConfiguration"],
   "object-lock": ["ObjectLockConfiguration"],
   lifecycle: ["LifecycleConfiguration", "BucketLifecycleConfiguration"],
@@ -82,7 +82,7 @@ export class RemoteBucket implements SourceBucket {
   async setting(name: SettingName): Promise<XmlNode | undefined> {
     try {
       // A service that does not know the setting may list the bucket instead.
-      const found = await this.xml("", [...SETTINGS[name], OBJECTS.root], name);
+      const found = await this.xml("", [...SETTING_ROOTS[name], OBJECTS.root], name);
       return found.name === OBJECTS.root ? undefined : found;
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
@@ -213,7 +213,7 @@ export class RemoteBucket implements SourceBucket {
     return denied;
   }
 
-  protected xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
+  xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
     return this.#connection.retrying(() => this.#connection.getXml(this.#pathOf(key, ...query), this.#nameOf(key), roots));
   }
 

@@ -5,9 +5,14 @@ export interface BackupFinding {
   readonly what: string;
 }
 
-/** Two kinds are only notes: versioning with a lifecycle rule protects a backup, and a cache may be inexact every night. */
+export const RULES_UNKNOWN = "backup-rules-unknown";
+
+/**
+ * Some kinds are only notes: versioning with a lifecycle rule protects a backup, a cache may be inexact every night, and many keys
+ * may not read a bucket's settings.
+ */
 export function needsAttention({ kind }: BackupFinding): boolean {
-  return kind !== "backup-versioned" && kind !== "backup-inexact";
+  return kind !== "backup-versioned" && kind !== "backup-inexact" && kind !== RULES_UNKNOWN;
 }
 
 /** The state of the backups to one target, as `doctor`, the web console and the metrics report it. */

@@ -99,7 +99,7 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
   for (const folder of [GENERATIONS, LISTS]) await deleteIn(folder);
   await lock.confirm();
   for (const folder of [PACKS, DAMAGED]) await deleteIn(folder);
-  const retainedBytes = deletedBytes > 0 && (await target.rules?.())?.keepsVersions ? deletedBytes : 0;
+  const retainedBytes = deletedBytes > 0 && (await target.rules?.())?.keepsVersions === true ? deletedBytes : 0;
   return {
     expiredGenerations: names.length - kept.size,
     heldBack: whyHeldBack(rule, disputedCount),

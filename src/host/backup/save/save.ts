@@ -33,7 +33,7 @@ import { requireSavableSize, sizeFindings } from "./size-limit.ts";
 import { Snapshot } from "./snapshot.ts";
 import { epochOf, listNames, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
-import { KEEPS_VERSIONS, surveyTarget } from "./survey.ts";
+import { isSetupNote, surveyTarget } from "./survey.ts";
 
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
@@ -93,7 +93,7 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
       findings.push({ kind: "backup-expiry-failed", what: `old generations could not be deleted: ${messageOf(error)}${advice}` });
     }
     findings.push(...(await surveyTarget(backup)));
-    for (const finding of findings) if (finding !== KEEPS_VERSIONS || previous === undefined) warn(finding.what);
+    for (const finding of findings) if (!isSetupNote(finding) || previous === undefined) warn(finding.what);
     return { ...written, ...expired, backupId: backup.id, findings };
   });
 }

@@ -4,15 +4,15 @@
  */
 import { codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
-import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
+import { type BackupFinding, RULES_UNKNOWN } from "../../../core/cluster/health/backup-status.ts";
 import type { Backup } from "../format/backup.ts";
 import { DAMAGED, LISTS, numberOf, PACKS } from "../format/records.ts";
-import { ArchivedFile, type TargetFile } from "../target/target.ts";
+import { ArchivedFile, type TargetFile, type TargetRules } from "../target/target.ts";
 import { probeArchive } from "./archived.ts";
 
 const NUMBERS_SHOWN = 10;
 
-export const KEEPS_VERSIONS: BackupFinding = {
+const KEEPS_VERSIONS: BackupFinding = {
   kind: "backup-versioned",
   what: "the bucket keeps old versions, so expired generations take space until a lifecycle rule deletes noncurrent versions",
 };
@@ -20,6 +20,17 @@ const DELETES_BY_AGE: BackupFinding = {
   kind: "backup-lifecycle",
   what: "a lifecycle rule of the bucket deletes objects by age, although new generations need old objects. Remove that rule",
 };
+const MAY_DELETE_BY_AGE: BackupFinding = {
+  kind: "backup-lifecycle",
+  what:
+    "the bucket gives new objects an expiry date, and it is unknown whether that applies only to noncurrent versions. " +
+    "Allow the key s3:GetLifecycleConfiguration, and remove any rule that deletes current objects",
+};
+
+/** Only the first run prints these notes, so that a nightly job stays quiet. The doctor always shows them. */
+export function isSetupNote({ kind }: BackupFinding): boolean {
+  return kind === KEEPS_VERSIONS.kind || kind === RULES_UNKNOWN;
+}
 
 /** A failure of the target is a finding, too, because the new generation is already complete. */
 export async function surveyTarget(backup: Backup): Promise<readonly BackupFinding[]> {
@@ -27,8 +38,7 @@ export async function surveyTarget(backup: Backup): Promise<readonly BackupFindi
   const findings: BackupFinding[] = [];
   try {
     const rules = await target.rules?.();
-    if (rules?.keepsVersions) findings.push(KEEPS_VERSIONS);
-    if (rules?.deletesByAge) findings.push(DELETES_BY_AGE);
+    if (rules !== undefined) findings.push(...ruleFindings(rules));
     const files = new Map<string, TargetFile>();
     for (const folder of [PACKS, LISTS, DAMAGED]) for await (const file of target.list(folder)) files.set(file.name, file);
     findings.push(...(await damageFindings(backup, files)));
@@ -39,6 +49,20 @@ export async function surveyTarget(backup: Backup): Promise<readonly BackupFindi
     findings.push(refusalFinding(error));
   }
   return findings;
+}
+
+function ruleFindings({ keepsVersions, deletesByAge }: TargetRules): readonly BackupFinding[] {
+  const unknown = (question: string, action: string): BackupFinding => ({
+    kind: RULES_UNKNOWN,
+    what: `it is unknown whether ${question}, because that setting cannot be read. Check it yourself, or allow the key ${action}`,
+  });
+  return [
+    keepsVersions === true && KEEPS_VERSIONS,
+    keepsVersions === "unknown" && unknown("the bucket has versioning", "s3:GetBucketVersioning"),
+    deletesByAge === true && DELETES_BY_AGE,
+    deletesByAge === "suspected" && MAY_DELETE_BY_AGE,
+    deletesByAge === "unknown" && unknown("a lifecycle rule deletes the backup's objects", "s3:GetLifecycleConfiguration"),
+  ].filter((finding) => finding !== false);
 }
 
 function refusalFinding(error: unknown): BackupFinding {

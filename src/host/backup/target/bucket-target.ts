@@ -1,6 +1,6 @@
 /** A backup below a prefix in a bucket of any S3 service. */
 import { createHash } from "node:crypto";
-import { ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import type { BucketUrl } from "../../../frontends/s3-client/bucket-url.ts";
 import {
@@ -15,6 +15,7 @@ import { RemoteBucket } from "../../../frontends/s3-client/remote-bucket.ts";
 import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
 import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
 import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";
+import { readRules, type SeenHeaders } from "./bucket-rules.ts";
 import { assertDeletable, type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile, type TargetRules } from "./target.ts";
 
 /** A request may take two minutes, and as long as its body needs on a very slow line. */
@@ -32,8 +33,7 @@ export class BucketTarget implements Target {
   readonly #region: string;
   readonly #connection: Connection;
   readonly #remote: RemoteBucket;
-  /** What the answers to changes have shown. They need no permission to read the bucket's settings. */
-  readonly #seen = { keepsVersions: false, deletesByAge: false };
+  readonly #seen: SeenHeaders = { versionId: false, deleteMarker: false, expiryDate: false };
 
   constructor(options: BucketUrl & ConnectionOptions) {
     this.bucket = options.bucket;
@@ -94,11 +94,8 @@ export class BucketTarget implements Target {
     }
   }
 
-  /** The setting takes precedence, because a suspended bucket gives out no version IDs, but keeps the versions that it has. */
-  async rules(): Promise<TargetRules> {
-    const versioning = await this.#remote.setting("versioning").catch(ignoreFailure);
-    const status = versioning?.textOf("Status") ?? "";
-    return { ...this.#seen, ...(versioning && { keepsVersions: ["Enabled", "Suspended"].includes(status) }) };
+  rules(): Promise<TargetRules> {
+    return readRules(this.#remote, this.prefix, this.#seen);
   }
 
   async #getOnce(name: string, what: string, range: ByteRange | undefined): Promise<Buffer> {
@@ -144,8 +141,9 @@ export class BucketTarget implements Target {
       if (answer.status >= 300 || document?.name === "Error") throw refusalOf(answer.status, answer.headers, document, what);
       if (answer.body.length > 0) requireFromService(answer.headers, what);
       const { "x-amz-version-id": versionId, "x-amz-delete-marker": marker, "x-amz-expiration": expiration } = answer.headers;
-      this.#seen.keepsVersions ||= (versionId || "null") !== "null" || marker === "true";
-      this.#seen.deletesByAge ||= method === "PUT" && /expiry-date/.test(expiration ?? "");
+      this.#seen.versionId ||= (versionId || "null") !== "null";
+      this.#seen.deleteMarker ||= marker === "true";
+      this.#seen.expiryDate ||= method === "PUT" && /expiry-date/.test(expiration ?? "");
     });
   }
 

@@ -16,9 +16,9 @@ export class ArchivedFile extends QdfsError {}
 /** What a service does with the files of a backup on its own. */
 export interface TargetRules {
   /** Deleted files stay as old versions, and still take space. */
-  readonly keepsVersions: boolean;
-  /** A lifecycle rule will delete files that this process has written. */
-  readonly deletesByAge: boolean;
+  readonly keepsVersions: boolean | "unknown";
+  /** A lifecycle rule will delete files of the backup. It is "suspected" if only an ambiguous header says so. */
+  readonly deletesByAge: boolean | "suspected" | "unknown";
 }
 
 export interface ByteRange {

@@ -76,11 +76,70 @@ test("an endless answer, a cut one and another range are not taken for damage", 
   }
 });
 
-test("a put survives passing failures, and shows versioning to a key that may not read the setting", async () => {
+test("a put survives passing failures, and its version ID does not prove versioning", async () => {
   const failures = [refusal(409, "OperationAborted"), [520, ""], refusal(200, "InternalError")];
   using target = await answering(...failures, [200, "", { "x-amz-version-id": "1" }], refusal(403, "AccessDenied"));
   await target.put("a", BYTES);
-  expect(await target.rules()).toEqual({ keepsVersions: true, deletesByAge: false });
+  expect(await target.rules()).toEqual({ keepsVersions: "unknown", deletesByAge: "unknown" });
+});
+
+/** The rules of a bucket that gives this answer about its lifecycle, hides its versioning, and adds `headers` to changes. */
+async function rulesOf([status, body], headers = {}) {
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch({ method, url }) {
+      if (method !== "GET") return new Response(null, { headers });
+      return url.includes("?lifecycle") ? new Response(body, { status }) : new Response(null, { status: 403 });
+    },
+  });
+  const target = targetAt({ endpoint: server.url.href, prefix: "store" });
+  await target.put("packs/a", BYTES);
+  await target.delete("packs/a");
+  return await target.rules();
+}
+
+const lifecycle = (rule) => [200, `<LifecycleConfiguration><Rule>${rule}</Rule></LifecycleConfiguration>`];
+const enabled = (rule) => lifecycle(`<Status>Enabled</Status>${rule}`);
+const EXPIRY = "<Expiration><Days>30</Days></Expiration>";
+const EXPIRY_HEADER = { "x-amz-expiration": 'expiry-date="Tue, 01 Jan 2030 00:00:00 GMT", rule-id="r"' };
+
+test.each([
+  EXPIRY,
+  "<Filter/><Expiration><Date>2030-01-01T00:00:00Z</Date></Expiration>",
+  `<Prefix>sto</Prefix>${EXPIRY}`,
+  `<Filter><And><Prefix>store/packs/0</Prefix><ObjectSizeGreaterThan>9</ObjectSizeGreaterThan></And></Filter>${EXPIRY}`,
+])("a rule that deletes the backup is noticed without any header: %s", async (rule) => {
+  expect(await rulesOf(enabled(rule))).toMatchObject({ deletesByAge: true });
+});
+
+test.each([
+  enabled("<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>"),
+  enabled("<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"),
+  enabled(`<Prefix>store2/</Prefix>${EXPIRY}`),
+  enabled(`<Filter><Prefix>store/logs/</Prefix></Filter>${EXPIRY}`),
+  enabled(`<Filter><And><Tag><Key>a</Key><Value>b</Value></Tag></And></Filter>${EXPIRY}`),
+  lifecycle(`<Status>Disabled</Status>${EXPIRY}`),
+  refusal(404, "NoSuchLifecycleConfiguration"),
+])("a harmless setting counts for more than an expiry header: %d %s", async (status, body) => {
+  expect(await rulesOf([status, body], EXPIRY_HEADER)).toMatchObject({ deletesByAge: false });
+});
+
+test("an answer that is no lifecycle configuration of S3 leaves the rules unknown", async () => {
+  for (const answer of [
+    refusal(501, "NotImplemented"),
+    [404, "<html/>"],
+    [200, LISTING],
+    lifecycle("<Action><Delete/></Action>"),
+  ])
+    expect(await rulesOf(answer)).toMatchObject({ deletesByAge: "unknown" });
+});
+
+test("headers still warn a key that may not read the settings", async () => {
+  const denied = refusal(403, "AccessDenied");
+  expect(await rulesOf(denied, EXPIRY_HEADER)).toMatchObject({ deletesByAge: true });
+  expect(await rulesOf(denied, { ...EXPIRY_HEADER, "x-amz-version-id": "1" })).toMatchObject({ deletesByAge: "suspected" });
+  expect(await rulesOf(denied, { "x-amz-delete-marker": "true" })).toMatchObject({ keepsVersions: true });
 });
 
 test("a target lists and deletes only below its own prefix", async () => {

@@ -1,6 +1,7 @@
 /** What a run notices about its target, and how that reaches the doctor. */
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { needsAttention } from "../../../../src/core/cluster/health/backup-status.ts";
 import { backupFindings } from "../../../../src/core/doctor/store-backups.ts";
 import { recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
 import { readBackups } from "../../../../src/frontends/buckets/backup-status.ts";
@@ -40,6 +41,16 @@ test("a bucket that keeps versions frees nothing", async () => {
   await target.put(`packs/${"0".repeat(32)}`, "unused");
   const findings = [{ kind: "backup-versioned" }, { kind: "backup-lifecycle" }];
   expect(await save()).toMatchObject({ freedBytes: 0, retainedBytes: 6, findings });
+});
+
+test("unknown rules are notes, but a suspected expiry needs attention", async () => {
+  const { target, save } = await savedSite();
+  target.rules = async () => ({ keepsVersions: "unknown", deletesByAge: "unknown" });
+  await target.put(`packs/${"0".repeat(32)}`, "unused");
+  const { findings, retainedBytes } = await save();
+  expect([findings.map(needsAttention), retainedBytes]).toEqual([[false, false], 0]);
+  target.rules = async () => ({ keepsVersions: false, deletesByAge: "suspected" });
+  expect((await save()).findings.map(needsAttention)).toEqual([true]);
 });
 
 test("the key is as new as the newest generation", async () => {
