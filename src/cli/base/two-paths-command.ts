@@ -6,7 +6,7 @@ import { codeOf, type Exit, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../../core/base/path.ts";
-import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatFiles, isoTime } from "../../core/base/units.ts";
 import { author } from "../../host/local/author.ts";
@@ -16,15 +16,34 @@ import { type Pair, pairs } from "../../host/sync/compare.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
 import { checkMoment } from "../flags/at-flag.ts";
+import { warnOfLocalPath } from "../locations/local-lookalike.ts";
 import type { Moment } from "../locations/moment.ts";
+import type { NamedPaths } from "../locations/named-paths.ts";
 import { openMoment } from "../locations/open-moment.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
+import { TargetClaims } from "../locations/target-claims.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 import { WriteCommand } from "./write-command.ts";
+
+/** What all sources of one command share. */
+interface Job {
+  readonly client: Client;
+  readonly output: Output;
+  readonly claims: TargetClaims;
+  /** The sources whose current version is read. A write cannot change an earlier version. */
+  readonly current: ReadonlySet<Path>;
+}
+
+/** A file or a marker of a tree, with its new name. */
+interface Step {
+  readonly path: Path;
+  readonly target: Path;
+  readonly replaces: boolean;
+}
 
 export abstract class TwoPathsCommand extends WriteCommand {
   readonly asNamed = Option.Boolean("-T,--no-target-directory", false, {
@@ -33,6 +52,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
   readonly force = Option.Boolean("-f,--force", false, {
     description: "write B even if a file and a directory get the same name",
   });
+  // There is no -n, because users of Unix cp and mv would expect it to mean --no-clobber.
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "only print what would be done" });
   readonly from = Option.Rest({ name: "A", required: 1 });
   readonly to = Option.String({ name: "B" });
 
@@ -40,6 +61,12 @@ export abstract class TwoPathsCommand extends WriteCommand {
 
   /** The time as of which A is read. Undefined means now. */
   protected moment: Moment | undefined;
+
+  /** Whether an argument began with the name of a cluster, which shows that the user does not mean the local disk. */
+  #namesCluster = false;
+
+  /** What happens to the files, for messages. */
+  protected abstract readonly participle: "copied" | "moved";
 
   /** The value of --at, if the command has that flag. */
   protected get typedMoment(): string | undefined {
@@ -63,6 +90,17 @@ export abstract class TwoPathsCommand extends WriteCommand {
   /** Copies or moves one file, or the marker of a directory. Resolves with the new version of B. */
   protected abstract carry(client: Client, from: TypedFile, to: Path, by: string): Promise<{ path: string; version: number }>;
 
+  /** Fails as `carry` would if the source is missing or is its own target, but changes nothing. */
+  protected async checkSource(client: Client, { path, version }: TypedFile, to: Path): Promise<void> {
+    if (path === to && !this.moment) throw new QdfsError("BAD_USAGE", `${path}: source and target are the same file`);
+    await client.get(path, { version });
+  }
+
+  override setNamedPaths(named: NamedPaths | undefined): void {
+    super.setNamedPaths(named);
+    this.#namesCluster = named !== undefined;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const named = typedItems(this.from, (text) => {
       const { path, version } = this.takesVersions ? parseVersionedPath(text) : { path: parseFilePath(text), version: 0 };
@@ -71,41 +109,52 @@ export abstract class TwoPathsCommand extends WriteCommand {
     checkMoment(this.typedMoment);
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
+      if (!this.#namesCluster) await warnOfLocalPath(client, output, this.from, this.to);
       const moment = await openMoment(client, output, this.typedMoment);
       this.moment = moment;
       const sources = await expanded(client, named, moment && ((directory) => moment.names(directory)));
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
+      const current = new Set(sources.filter(({ version }) => version === 0 && !moment).map(({ path }) => path));
+      const targets = areSeveral ? sources.map(({ path }) => markerOf(target.path) + baseName(path)) : [];
+      const job = { client, output, current, claims: new TargetClaims([...targets, ...current], { code: "ALREADY_EXISTS" }) };
       return await forEachItem(output, sources, async (source) => {
         const from = moment ? source : await meant(client, output, source);
         const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(from.path));
-        await this.#carryAny(client, output, from, to, !this.asNamed && to === target.path);
+        await this.#carryAny(job, from, to, !this.asNamed && to === target.path);
       });
     });
   }
 
   /** `isNoDirectory`: B is known not to be a directory. */
-  async #carryAny(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<void> {
+  async #carryAny(job: Job, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<void> {
     const { path: from } = file;
     const { moment } = this;
     const isTree = isMarker(from) || (file.version === 0 && (await moment?.wasOnlyDirectory(from)));
-    if (!isTree && (await this.#carryFile(client, output, file, to, isNoDirectory))) return;
+    if (!isTree && (await this.#carryFile(job, file, to, isNoDirectory))) return;
     if (this.refusesDirectory !== undefined)
       throw new QdfsError("BAD_USAGE", `${from} is a directory: ${this.refusesDirectory}`, { path: from });
-    const carryTree = (): Promise<void> => this.#carryTree(client, output, from, to);
+    const carryTree = (): Promise<void> => this.#carryTree(job, from, to);
     await (moment?.reading(from, carryTree) ?? carryTree());
   }
 
   /** Resolves with false if there is only a directory of this name. */
-  async #carryFile(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<boolean> {
+  async #carryFile(job: Job, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<boolean> {
+    const { client, output } = job;
     const { path: from } = file;
     if (!this.force && (file.version > 0 || this.moment || (await looksLikeFile(client, from))))
       await refuseCollision(client, output, to, isNoDirectory);
-    await this.checkFile(client, output, from, to);
     try {
-      const { path, version } = await this.carry(client, file, to, author());
-      output.row({ path, version, from }, `${typedName(from)} → ${typedName(path)}@${version}`);
+      // A source that is missing, or is a directory, must not take the target away from a later one.
+      if (this.dryRun || job.claims.isShared(to)) await this.checkSource(client, file, to);
+      await claimFile(job, file, to);
+      await this.checkFile(client, output, from, to);
+      if (this.dryRun) this.#sayPlanned(output, { path: from, target: to, replaces: await looksLikeFile(client, to) });
+      else {
+        const { path, version } = await this.carry(client, file, to, author());
+        output.row({ path, version, from }, `${typedName(from)} → ${typedName(path)}@${version}`);
+      }
       return true;
     } catch (error) {
       if (codeOf(error) !== "NOT_FOUND" || this.moment || !(await isDirectory(client, from))) throw error;
@@ -114,51 +163,84 @@ export abstract class TwoPathsCommand extends WriteCommand {
   }
 
   /** This is not atomic as a whole: meanwhile, others see some files under A and some under B. */
-  async #carryTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
+  async #carryTree(job: Job, from: Path, to: Path): Promise<void> {
+    const { client, output } = job;
     if (markerOf(to).startsWith(markerOf(from)))
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
+    const source = new ClusterSide(client, from, { moment: this.moment });
+    await claimTree(job, source, to);
     await this.checkTree(client, output, from, to);
     const report = new BatchReport(output);
     const by = author();
     const failed: OnFailure = (location, failure) => report.fail(location, failure);
-    const source = new ClusterSide(client, from, { moment: this.moment });
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
     await source.reportLeftOut(failed);
     const found = named(pairs(source.items(failed), target, failed), target);
     // The command for resuming needs -T. Otherwise the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];
     const flags = this.moment ? [...cluster, "--at", `${isoTime(this.moment.atMs)}`] : cluster;
-    adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${flags} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
-    try {
-      await manyAtOnce(output, to, found, async ({ path, target }) => {
-        if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));
-        await report.attempt(path, async () => {
-          const made = await this.carry(client, { path, version: 0 }, target, by);
-          output.row({ path: made.path, version: made.version, from: path });
-        });
+    if (!this.dryRun)
+      adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${flags} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
+    const carryStep = async (step: Step): Promise<void> => {
+      const { path, target } = step;
+      if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));
+      await report.attempt(path, async () => {
+        if (this.dryRun) return this.#sayPlanned(output, step);
+        const made = await this.carry(client, { path, version: 0 }, target, by);
+        output.row({ path: made.path, version: made.version, from: path });
       });
+    };
+    try {
+      const inward: Step[] = [];
+      await manyAtOnce(output, to, found, async (step) => {
+        if (isAtOrBelow(step.target, from)) inward.push(step);
+        else await carryStep(step);
+      });
+      // If B is above A, some targets may be inside A. They are written last, so that the listing of A cannot find them again.
+      for (const step of inward.sort((a, b) => a.path.length - b.path.length)) await carryStep(step);
     } finally {
       adviseIfInterrupted(undefined);
     }
     sayIncomplete(output, source);
     output.explain(`${typedName(from)} → ${typedName(to)}`);
-    output.notice(formatFiles(report.done));
+    output.notice(this.dryRun ? `${formatFiles(report.done)} would be ${this.participle}` : formatFiles(report.done));
     report.finish();
+  }
+
+  #sayPlanned(output: Output, { path: from, target: path, replaces }: Step): void {
+    const line = `would be ${this.participle}: ${typedName(from)} → ${typedName(path)}`;
+    output.row({ path, from, replaces, dryRun: true }, replaces ? `${line} (replaces a file)` : line);
   }
 
   /** Resolves with false if there is no marker: the directory only exists because something is in it. */
   async #carryMarker(client: Client, from: Path, to: Path, by: string): Promise<boolean> {
-    return (await ifFound(this.carry(client, { path: from, version: 0 }, to, by))) !== undefined;
+    return this.dryRun || (await ifFound(this.carry(client, { path: from, version: 0 }, to, by))) !== undefined;
   }
 }
 
+/** @throws QdfsError ALREADY_EXISTS if the file would replace another file of the command */
+async function claimFile({ client, claims, current }: Job, { path, version }: TypedFile, to: Path): Promise<void> {
+  if (current.has(to) && (await ifFound(client.get(to)))) claims.preserve(to);
+  claims.claimFile(version === 0 ? path : `${path}@${version}`, to);
+}
+
+/** @throws QdfsError ALREADY_EXISTS if a file of the tree would replace another file of the command */
+async function claimTree({ client, claims, current }: Job, tree: TreeSide, to: Path): Promise<void> {
+  if (!claims.isShared(to)) return;
+  for (const source of current) {
+    if (!isAtOrBelow(source, to)) continue;
+    for await (const { path, directory } of client.list(source, { recursive: true })) if (!directory) claims.preserve(path);
+  }
+  await claims.claimTree(tree, to);
+}
+
 /** The names of files and markers, here and in the target. */
-async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterable<{ path: Path; target: Path }> {
-  for await (const { item } of found) {
+async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterable<Step> {
+  for await (const { item, existing } of found) {
     const { kind, name, location } = item;
     const there = target.locationOf(name);
-    if (kind !== "directory") yield { path: location, target: there };
-    else if (there !== ROOT) yield { path: markerOf(location), target: markerOf(there) };
+    if (kind !== "directory") yield { path: location, target: there, replaces: existing !== undefined };
+    else if (there !== ROOT) yield { path: markerOf(location), target: markerOf(there), replaces: false };
   }
 }
 

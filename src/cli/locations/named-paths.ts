@@ -51,7 +51,8 @@ const PATH_FLAG = /^--(?:prefix|after|into)=(.*)$/s;
 const CLUSTER_FLAG = /^(?:-c|--cluster)=/;
 
 export interface NamedPaths {
-  readonly cluster: string;
+  /** It is undefined if the paths name only the default cluster, with `qdfs:`. */
+  readonly cluster?: string;
   /** Another argument, which names the default cluster with `qdfs:`. It is undefined with -c, as is `unnamed`. */
   readonly inDefault?: string | undefined;
   /** Another argument, which names no cluster, and therefore is in the one that the command works on. */
@@ -87,7 +88,7 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
     });
 
   const bare = [...flags, "--", ...typed.map((word, index) => (roleAt(index) === "path" && parseLocation(word)?.path) || word)];
-  if (cluster === undefined) return { words: bare };
+  if (cluster === undefined) return { words: bare, named: {} };
   const unnamed = paths.find((_, index) => locations[index] === undefined);
   const inDefault = paths.find((_, index) => locations[index] !== undefined && locations[index].cluster === undefined);
   const named = flags.some((flag) => CLUSTER_FLAG.test(flag)) ? { cluster } : { cluster, inDefault, unnamed };

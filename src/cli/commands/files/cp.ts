@@ -1,7 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
-import type { PutResult } from "../../../client/types.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { atFlag } from "../../flags/at-flag.ts";
@@ -12,12 +11,18 @@ import { onFile, type TypedFile } from "../../locations/typed-files.ts";
 
 const FOR_DIRECTORIES = "use -r to copy it with everything below";
 
+/** The file to copy, after links and --at are resolved, with the options that select its version. */
+type Original = { readonly path: Path } & NonNullable<Parameters<Client["copy"]>[2]>;
+
 export class CpCommand extends TwoPathsCommand {
   static override paths = [["cp"]];
   static override usage = Command.Usage({
     details: `
       Copies A to B, as a new version of B. The copy of a large file shares its chunks, so it takes little time and space. If B
       ends with / or is a directory, the copy goes into it under the name of A. A public ACL is not copied.
+
+      A and B are both in the cluster; \`qdfs put\` and \`qdfs get\` copy from and to the local disk. If a source would replace a
+      file of another source, it is left out, and the command fails after it has copied the others.
 
       With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
       version 3 of A.
@@ -39,6 +44,8 @@ export class CpCommand extends TwoPathsCommand {
   readonly at = atFlag("A");
   readonly habitual = habitualFlag("-p,--preserve");
 
+  protected override readonly participle = "copied";
+
   protected override get refusesDirectory() {
     return this.recursive ? undefined : FOR_DIRECTORIES;
   }
@@ -51,23 +58,33 @@ export class CpCommand extends TwoPathsCommand {
     return !this.recursive;
   }
 
-  protected override async carry(client: Client, { path: from, version }: TypedFile, to: Path, by: string) {
-    if (this.moment) return await this.#copyPast(this.moment, { path: from, version }, to, by);
-    if (this.recursive) return await client.copy(from, to, { by });
-    const named = await client.get(from, { version });
-    const source = await followed(named, (path) => onFile(client, path, () => client.get(path)));
-    return await client.copy(source.path, to, { by, version: source === named ? version : 0 });
+  protected override async checkSource(client: Client, from: TypedFile, to: Path): Promise<void> {
+    const { path, version = 0 } = await this.#original(client, from);
+    await super.checkSource(client, { path, version }, to);
   }
 
-  async #copyPast(moment: Moment, from: TypedFile, to: Path, by: string): Promise<PutResult> {
+  protected override async carry(client: Client, from: TypedFile, to: Path, by: string) {
+    const { path, ...options } = await this.#original(client, from);
+    return await client.copy(path, to, { by, ...options });
+  }
+
+  async #original(client: Client, { path: from, version }: TypedFile): Promise<Original> {
+    if (this.moment) return await this.#pastOriginal(this.moment, { path: from, version });
+    if (this.recursive) return { path: from };
+    const named = await client.get(from, { version });
+    const source = await followed(named, (path) => onFile(client, path, () => client.get(path)));
+    return { path: source.path, version: source === named ? version : 0 };
+  }
+
+  async #pastOriginal(moment: Moment, from: TypedFile): Promise<Original> {
     const { privateCopyOf } = await import("../../../frontends/past/old-version.ts");
     const { client } = moment.store;
     const named = await moment.file(from, FOR_DIRECTORIES);
-    if (this.recursive) return await client.copy(named.path, to, { by, ...privateCopyOf(named.stored) });
+    if (this.recursive) return { path: named.path, ...privateCopyOf(named.stored) };
     const get = ({ path, version }: TypedFile): Promise<FoundFile> => client.get(path, { version });
     const source = await followed(await get(named), async (path) =>
       get(await moment.file({ path, version: 0 }, FOR_DIRECTORIES)),
     );
-    return await client.copy(source.path, to, { by, ...privateCopyOf(source.version) });
+    return { path: source.path, ...privateCopyOf(source.version) };
   }
 }

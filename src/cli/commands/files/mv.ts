@@ -18,6 +18,9 @@ export class MvCommand extends TwoPathsCommand {
       the content is never lost. Of several concurrent moves of one file, one succeeds, and the others change nothing. If B ends
       with / or is a directory, A goes into it and keeps its name.
 
+      A and B are both in the cluster. If a source would replace a file of another source, it stays where it is, and the command
+      fails after it has moved the others.
+
       A directory is moved recursively, one file at a time. After an interruption, use -T and the whole new name to move the
       rest, as in \`mv -T /photos /archive/photos\`.
 
@@ -31,6 +34,7 @@ export class MvCommand extends TwoPathsCommand {
       ["Rename a file", "$0 mv /draft.txt /final.txt"],
       ["Move it into another directory", "$0 mv /final.txt /archive/"],
       ["Move all files that match a pattern", "$0 mv '/inbox/*.pdf' /archive/"],
+      ["Show what that would do", "$0 mv --dry-run '/inbox/*.pdf' /archive/"],
       ["Move a whole directory", "$0 mv /photos /pictures"],
     ],
   });
@@ -38,6 +42,7 @@ export class MvCommand extends TwoPathsCommand {
   readonly habitual = habitualFlag("-r,-R,--recursive");
 
   protected override readonly refusesDirectory = undefined;
+  protected override readonly participle = "moved";
   #warnings: MoveWarnings | undefined;
 
   protected override async checkTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {

@@ -1,0 +1,110 @@
+/** Where put, get, cp and mv write, and what they must leave alone. */
+
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { type Client, connect } from "../../../src/client/connect.ts";
+import { Exit } from "../../../src/core/base/errors.ts";
+import { joined } from "../../../src/host/local/local-source.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { fails, PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+let cluster: LocalCluster;
+let client: Client;
+beforeAll(async () => {
+  cluster = await startSmallCluster();
+  client = await connect({ addresses: [cluster.address] });
+}, PATIENCE_MS);
+afterAll(async () => {
+  await client?.close();
+  await cluster?.stop();
+});
+
+/** Stores files that contain their own names. */
+async function store(directory: string, ...names: readonly string[]): Promise<void> {
+  await Promise.all(names.map((name) => client.put(`${directory}/${name}`, Buffer.from(name))));
+}
+
+async function contents(directory: string): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  for await (const { path, directory: isDirectory } of client.list(directory, { recursive: true }))
+    if (!isDirectory)
+      found[path.slice(directory.length + 1)] = Buffer.from(await joined((await client.get(path)).body)).toString();
+  return found;
+}
+
+describe.each(["cp", "mv"])("%s", (verb) => {
+  /** The sources that a copy keeps, and a move takes away. */
+  const kept = (...names: readonly string[]) => Object.fromEntries(verb === "cp" ? names.map((name) => [name, name]) : []);
+
+  test("gives a target to the first file of that name, and a dry run predicts it", async () => {
+    const top = `/${verb}-files`;
+    await store(top, "in/1/a", "in/2/a", "in/2/b", "out/a");
+    const before = await contents(top);
+    const args = [verb, "-f", `${top}/in/*/*`, `${top}/out/`];
+    const { stdout } = await fails(cluster, Exit.PRECONDITION, [...args, "--dry-run"]);
+    expect(
+      Buffer.from(stdout)
+        .toString()
+        .replaceAll(top, "")
+        .replace(/would be \w+: /g, ""),
+    ).toBe("/in/1/a → /out/a (replaces a file)\n/in/2/b → /out/b\n");
+    expect(await contents(top)).toEqual(before);
+    expect((await fails(cluster, Exit.PRECONDITION, args)).stderr).toContain(`would replace ${top}/in/1/a`);
+    expect(await contents(top)).toEqual({
+      ...kept("in/1/a", "in/2/b"),
+      "in/2/a": "in/2/a",
+      "out/a": "in/1/a",
+      "out/b": "in/2/b",
+    });
+  });
+
+  test("merges directories of one name, except for one whose file would replace another", async () => {
+    const top = `/${verb}-trees`;
+    await store(top, "1/d/a", "2/d/b", "3/d/a");
+    await client.makeDirectory(`${top}/1/d/empty`);
+    const args = [verb, "-r", `${top}/1/d`, `${top}/2/d`, `${top}/3/d`, `${top}/out/`];
+    await fails(cluster, Exit.PRECONDITION, [...args, "--dry-run"]);
+    expect((await client.names(`${top}/out`, {})).entries).toEqual([]);
+    await fails(cluster, Exit.PRECONDITION, args);
+    expect(await contents(top)).toEqual({ ...kept("1/d/a", "2/d/b"), "3/d/a": "3/d/a", "out/d/a": "1/d/a", "out/d/b": "2/d/b" });
+  });
+
+  test("does not replace a source that it has not read yet", async () => {
+    const top = `/${verb}-later`;
+    await store(top, "a", "out/a", "d/d/f", "d/d/d/f");
+    const before = await contents(top);
+    expect((await cluster.run([verb, `${top}/a`, `${top}/out/a`, `${top}/out/`])).stderr).toContain("would replace");
+    await fails(cluster, Exit.PRECONDITION, [verb, "-r", `${top}/d/d`, `${top}/`]);
+    expect(await contents(top)).toEqual(before);
+  });
+
+  test("lifts a directory into its parent if no files meet", async () => {
+    const top = `/${verb}-lift`;
+    await store(top, "d/a", "d/d/b");
+    await cluster.ok([verb, "-rT", `${top}/d`, top]);
+    expect(await contents(top)).toEqual({ ...kept("d/a", "d/d/b"), a: "d/a", "d/b": "d/d/b" });
+  });
+});
+
+test("a missing or repeated source takes no target away, but another version does", async () => {
+  await store("/twice", "a");
+  await fails(cluster, Exit.NOT_FOUND, ["cp", "/twice/gone/a", "/twice/a", "/twice/out/"]);
+  expect(await contents("/twice/out")).toEqual({ a: "a" });
+  await cluster.ok(["cp", "/twice/a", "/twice/a*", "/twice/out/"]);
+  await fails(cluster, Exit.USAGE, ["cp", "--dry-run", "/twice/a", "/twice/"]);
+  await store("/twice", "a");
+  await fails(cluster, Exit.PRECONDITION, ["cp", "/twice/a@1", "/twice/a@2", "/twice/out/"]);
+});
+
+test("cp and mv warn about an argument that looks local, and still do their work", async () => {
+  using dir = scratch();
+  const said = async (...args: string[]) => (await cluster.ok(args)).stderr;
+  await store("/usr", "qdfs-a");
+  expect(await said("cp", "/usr/qdfs-a", "/usr/qdfs-b")).toBe("");
+  expect(await said("cp", "/usr/qdfs-a", "/etc/")).toContain("`qdfs get`");
+  expect(await said("cp", "/usr/qdfs-a", `${dir.path}/new`)).toContain("`qdfs get`");
+  expect(await said("cp", "qdfs:/usr/qdfs-a", `qdfs:${dir.path}/`)).toBe("");
+  expect(await said("mv", dir.path, "/uploaded")).toContain("`qdfs put`");
+  expect(await contents("/uploaded")).toEqual({ new: "qdfs-a", "qdfs-a": "qdfs-a" });
+});
