@@ -13,10 +13,10 @@ import { userEntries } from "../../host/provisioning/stored-entries.ts";
 import { administratorOf } from "../administration/administrator.ts";
 import { NoPolicyAuthor } from "../administration/policy-author.ts";
 import type { Output } from "../output/output.ts";
-import { applyDeclaration } from "./apply.ts";
 import { type Declaration, parseDeclaration } from "./declaration.ts";
 import type { Target } from "./plan.ts";
 import { readSource } from "./source.ts";
+import { applyUnattended } from "./unattended.ts";
 
 export interface Start {
   /** The value of --provision. Undefined: the text is in QDFS_PROVISION_TEXT. */
@@ -50,10 +50,11 @@ export async function provisionAtStart(runtime: Runtime, address: string, start:
   try {
     const declaration = declarationOf(start);
     entries = declaration.entries;
-    const { differences, warnings } = await applyDeclaration(target, declaration, { server });
+    const { differences, warnings, waiting } = await applyUnattended(target, declaration, { server });
     for (const warning of warnings) output.warning(warning, { provisionWarning: warning });
     if (differences.length > 0)
       output.notice(`applied ${formatMany(differences.length, "change")} from ${declaration.source.name}`);
+    if (waiting !== undefined) throw waiting;
   } catch (error) {
     if (!isExpected(error)) throw error;
     if (await isNewStore(target, entries, start.buckets)) {

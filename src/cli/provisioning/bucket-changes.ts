@@ -18,6 +18,8 @@ import { type BucketValues, isSameValue } from "../../host/provisioning/entries.
 import type { Place } from "./source.ts";
 
 type Stated = Partial<BucketValues>;
+/** A change that permanently deletes something. Each lifecycle rule counts as a change of its own. */
+export type Loss = readonly [field: string, why: string, ruleId?: string];
 
 /** The settings that one write can store. `since` is the position from which new webhooks are notified. */
 function settingsFor(values: Stated, before: BucketSettings, nowMs: number, since: string): Partial<BucketSettings> {
@@ -49,7 +51,7 @@ export async function checkBucket(
   values: Stated,
   stored: BucketSettings | undefined,
   place: Place,
-): Promise<readonly (readonly [field: string, loss: string])[]> {
+): Promise<readonly Loss[]> {
   const nowMs = client.timeMs();
   const before = stored ?? (await new Buckets(client, runtime).inheritedSettings(name));
   if (values["object-lock"] === null && before.objectLock)
@@ -71,13 +73,13 @@ export async function checkBucket(
     if (entries.length === 0) requireComplete(incomplete);
     return entries.length > 0;
   };
-  const losses: [string, string][] = [];
+  const losses: Loss[] = [];
   if (hasTrash === false && (await hasObjects())) losses.push(["trash", "this deletes the trash and the old versions"]);
   if (keepMs !== undefined && isKeeping(before.keep, nowMs) && keepMs < (before.keep?.forMs ?? 0) && (await hasObjects()))
     losses.push(["keep", "this deletes a part of the bucket's history"]);
   for (const rule of values.lifecycle ?? [])
     if (deletesMore(rule, rulesInForce(before)) && (await hasObjects(rule.prefix)))
-      losses.push(["lifecycle", `the rule ${JSON.stringify(rule.id)} lets existing objects or versions expire`]);
+      losses.push(["lifecycle", `the rule ${JSON.stringify(rule.id)} lets existing objects or versions expire`, rule.id]);
   return losses;
 }
 

@@ -92,10 +92,10 @@ export class ProvisionCommand extends ClientCommand {
     const file = this.file ?? (env.QDFS_PROVISION || undefined);
     if (file === undefined && !env.QDFS_PROVISION_TEXT?.trim())
       throw new QdfsError("BAD_USAGE", "give a file, or --export. Or give --bucket, --root-key, or both");
-    const [{ readSource }, { parseDeclaration }, { applyDeclaration }, { formatChange, shownChange }] = await Promise.all([
+    const [{ readSource }, { parseDeclaration }, { applyUnattended }, { formatChange, shownChange }] = await Promise.all([
       import("../../provisioning/source.ts"),
       import("../../provisioning/declaration.ts"),
-      import("../../provisioning/apply.ts"),
+      import("../../provisioning/unattended.ts"),
       import("../../provisioning/export.ts"),
     ]);
     const server = this.ifChanged ? IF_CHANGED : undefined;
@@ -104,19 +104,26 @@ export class ProvisionCommand extends ClientCommand {
       return await this.withClient((client) => {
         const addresses = this.addresses();
         const target = { ...administratorOf(client, addresses, runtime), addresses };
-        return applyDeclaration(target, declaration, { dryRun, yes, server });
+        return applyUnattended(target, declaration, { dryRun, yes, server });
       });
     };
-    const { differences, losses, warnings } = await apply().catch(async (error: unknown) => {
+    const fail = async (error: unknown): Promise<never> => {
       // Nobody watches a script, so its failure raises the same alarm as that of a start.
       if (server !== undefined && !dryRun && isExpected(error))
         await this.withClient((client) => reportProblem(client, runtime, server, error)).catch(ignoreFailure);
       throw error;
-    });
+    };
+    const { differences, losses, warnings, waiting } = await apply().catch(fail);
     const changes = differences.map(shownChange);
     const needsYes = yes ? [] : losses.map(({ message }) => message);
-    output.row({ dryRun, changes, needsYes }, changes.length === 0 ? "nothing to change" : changes.map(formatChange).join("\n"));
-    for (const warning of [...warnings, ...needsYes]) output.warning(warning, { provisionWarning: warning });
+    if (waiting === undefined || changes.length > 0)
+      output.row(
+        { dryRun, changes, needsYes },
+        changes.length === 0 ? "nothing to change" : changes.map(formatChange).join("\n"),
+      );
+    for (const warning of [...warnings, ...needsYes.slice(waiting ? 1 : 0)])
+      output.warning(warning, { provisionWarning: warning });
+    if (waiting !== undefined) await fail(waiting);
     if (dryRun && changes.length > 0) output.notice("nothing was changed, because of --dry-run");
   }
 

@@ -69,6 +69,13 @@ function warningAbout(record: ProvisionRecord, { kind, noun, name, field, value 
   return `${declares} ${entry}, ${effect}. Write enabled = false in its table`;
 }
 
-function fileStating({ file, entries }: ProvisionRecord, kind: string, name: string, field: string): string | undefined {
-  return entries.some((entry) => entry[0] === kind && entry[1] === name && entry[2].includes(field)) ? file : undefined;
+function fileStating(
+  { file, entries, files = [] }: ProvisionRecord,
+  kind: string,
+  name: string,
+  field: string,
+): string | undefined {
+  return [{ path: file, stated: entries }, ...files].find(({ stated }) =>
+    stated.some((entry) => entry[0] === kind && entry[1] === name && entry[2].includes(field)),
+  )?.path;
 }
