@@ -16,6 +16,8 @@ buckets: []
 provision:
   # The tables of the file, as in { users: { gallery: { secret-key-file: /provision/gallery, write: [photos] } } }.
   tables: {}
+  # Withdraws the rights and rules that you remove from the tables. It deletes no data.
+  prune: false
   # A Secret of yours with the secret keys that the tables name. It is mounted at /provision.
   existingSecret: ""
 

@@ -184,6 +184,16 @@ describe.if(LONG)("the Helm chart", () => {
       expect(Object.keys(await dataOf("provision=null"))).not.toContain("provision.json");
     });
 
+    test("declares prune only on request, and then also when the last table is gone", async () => {
+      const fileOf = async (values: string) =>
+        JSON.parse((await render(values)).find((one) => one?.kind === "ConfigMap").data["provision.json"]);
+      const [table, buckets] = ["provision.tables.buckets.logs.trash=false", { logs: { trash: false } }];
+      expect(await fileOf(table)).toEqual({ buckets });
+      expect(await fileOf(`${table},provision.prune=true`)).toEqual({ prune: true, buckets });
+      expect(await fileOf("provision.tables=null,provision.prune=true")).toEqual({ prune: true });
+      await expect(fileOf("provision.prune=no")).rejects.toThrow("boolean");
+    });
+
     test("leaves the ids to a platform that assigns them", async () => {
       const objects = await render(["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`).join());
       expect(objects.filter((object) => object?.spec?.template)).toHaveLength(3);

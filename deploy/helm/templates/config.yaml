@@ -28,7 +28,11 @@ data:
   {{- end }}
   oidc.toml: {{ toToml $providers | toJson }}
   {{- end }}
-  {{- with (.Values.provision).tables }}
+  {{- $declared := deepCopy ((.Values.provision).tables | default dict) }}
+  {{- if (.Values.provision).prune }}
+  {{- $_ := set $declared "prune" true }}
+  {{- end }}
+  {{- with $declared }}
   provision.json: {{ toPrettyJson . | toJson }}
   {{- end }}
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}
