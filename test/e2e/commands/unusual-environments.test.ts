@@ -23,6 +23,7 @@ test.if(LONG)("a secure cluster starts in any order, on volumes that are not qui
   using proxy = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { open, data: () => {} } });
   const names = ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "GRPC_PROXY"].flatMap((name) => [name, name.toLowerCase()]);
   const env = Object.fromEntries(names.map((name) => [name, `http://127.0.0.1:${proxy.port}`]));
+  Object.assign(env, { NODE_USE_ENV_PROXY: "1", NO_PROXY: "", no_proxy: "" });
   await using cluster = await startCluster({ superFlags: ["--secure"], quorum: "n=1,w=1,r=1", nodes: 0, wait: false, env });
   await cluster.supernode.stop("SIGTERM");
 

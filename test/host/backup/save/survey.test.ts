@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { needsAttention } from "../../../../src/core/cluster/health/backup-status.ts";
 import { backupFindings } from "../../../../src/core/doctor/store-backups.ts";
-import { recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
+import { readTarget, recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
 import { readBackups } from "../../../../src/frontends/buckets/backup-status.ts";
 import { ArchivedFile } from "../../../../src/host/backup/target/target.ts";
 import { openSite } from "./site.ts";
@@ -80,6 +80,16 @@ test("the doctor keeps findings across a failed run, and tells vanished generati
   expect(await after({ problem: "down" })).toEqual(["backup-failed", "backup-archived"]);
   expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual([]);
   expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual(["backup-damaged"]);
+});
+
+test("the doctor shows unknown rules, which are stored where servers of 0.6.0 raise no alert for them", async () => {
+  const { client, runtime, until } = await openSite();
+  for (const findings of [[{ kind: "backup-rules-unknown", what: "unknown" }], []]) {
+    const [startedAtMs, newest] = [runtime.clock.wallMs(), { backupId: "a", number: 2 - findings.length }];
+    await until(recordBackupRun(client, runtime, { target: "s3://safe", startedAtMs, newest, findings }));
+    expect(await until(readBackups(client, startedAtMs))).toMatchObject([{ findings }]);
+    expect((await until(readTarget(client, "s3://safe"))).findings).toEqual([]);
+  }
 });
 
 /** Generation 1 is pinned, and the next run looks there for the content of a new file. */
