@@ -2,10 +2,12 @@ import { Command } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { checkBucketRename } from "../../../frontends/buckets/bucket-rename.ts";
 import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
+import { sameClusterFlags } from "../../locations/same-cluster.ts";
 import type { TypedFile } from "../../locations/typed-files.ts";
 import type { MoveWarnings } from "../../output/access-warnings.ts";
 import type { Output } from "../../output/output.ts";
@@ -47,7 +49,10 @@ export class MvCommand extends TwoPathsCommand {
 
   protected override async checkTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     const warning = await checkBucketRename(client, from);
-    if (warning !== undefined) output.warning(warning, { path: from, settings: warning });
+    if (warning !== undefined) {
+      const fix = shellCommand`qdfs bucket rm ${sameClusterFlags(this)} ${from.slice(1)}   # deletes the settings after the move`;
+      output.warning(`${warning}\n  ${fix}`, { path: from, settings: warning, fix: [fix] });
+    }
     await this.#warnOfAccess(client, output, markerOf(from), markerOf(to));
   }
 

@@ -1,6 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, type Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseFilePath, ROOT, typedName } from "../../../core/base/path.ts";
@@ -8,11 +8,13 @@ import { markerOf } from "../../../core/base/register-name.ts";
 import { formatFiles } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
+import { bucketOf } from "../../../frontends/buckets/bucket-name.ts";
 import { author } from "../../../host/local/author.ts";
 import { windowsOf } from "../../administration/windows.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
+import { removesEverything } from "../../locations/top-directory.ts";
 import { onFile, warnOfKeptVersion } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
@@ -28,18 +30,23 @@ export class RmCommand extends WriteCommand {
 
       PATH is not treated as a glob pattern if a file or directory has exactly this name, even in the trash, or if you use
       --discard.
+
+      Before it empties the top directory, the command warns, names the buckets without a trash, and prints the command that
+      brings the files back. The settings of a deleted bucket, such as public access, stay in force until \`qdfs bucket rm\`.
     `,
     examples: [
       ["Delete a file", "$0 rm /draft.txt"],
       ["Delete several files", "$0 rm /draft.txt /notes.txt"],
       ["Delete all files that match a pattern", "$0 rm '/photos/*.tmp'"],
       ["Delete a directory tree", "$0 rm -r /photos"],
+      ["Show what that would delete", "$0 rm -r --dry-run /photos"],
       ["Permanently delete version 3 only", "$0 rm --discard 3 /notes.txt"],
     ],
   });
 
   readonly recursive = Option.Boolean("-r,-R,--recursive", false, { description: "delete every file under PATH" });
   readonly force = Option.Boolean("-f,--force", false, { description: "do not fail if there is nothing to delete" });
+  readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
   readonly ifVersion = Option.String("--if-version", {
     description: "V delete only if the current version is V (or V#OPERATION, as stat shows it)",
   });
@@ -59,21 +66,28 @@ export class RmCommand extends WriteCommand {
     const wanted = typedItems(this.files, (text) => ({
       path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text),
     }));
-    return await this.withClient(async (client) =>
-      forEachItem(output, discarded === undefined ? await expanded(client, wanted) : wanted, async ({ path }) => {
+    return await this.withClient(async (client) => {
+      const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
+      if (await removesEverything(client, wanted, targets, this.recursive).catch(ignoreFailure)) {
+        const { warnOfEmptying } = await import("../../output/deletion-warnings.ts");
+        await warnOfEmptying(client, output, this, "every file under /, in all buckets");
+      }
+      return await forEachItem(output, targets, async ({ path }) => {
         const removeOne = () =>
           discarded === undefined
             ? this.#removeFile(client, output, path, ifVersion)
             : this.#removeVersion(client, output, path, discarded);
         const removing = this.recursive ? this.#removeTree(client, output, path) : removeOne();
         await (this.force ? ifFound(removing) : removing);
-      }),
-    );
+      });
+    });
   }
 
   async #removeFile(client: Client, output: Output, path: Path, ifVersion: VersionCondition | undefined): Promise<void> {
-    const remove = () => client.remove(path, { ifVersion, by: author() });
+    const remove = (): Promise<{ readonly version: number }> =>
+      this.dryRun ? removable(client, path, ifVersion) : client.remove(path, { ifVersion, by: author() });
     const { version } = await onFile(client, path, remove, "use -r to delete it with everything below");
+    if (this.dryRun) return sayWouldDelete(output, path);
     output.row({ path, version }, `${typedName(path)}@${version} deleted`);
     await warnOfKeptVersion(client, output, path);
   }
@@ -83,6 +97,8 @@ export class RmCommand extends WriteCommand {
     if (found?.version !== version) throw new QdfsError("NOT_FOUND", `${typedName(path)} has no version ${version}`, { path });
     if (random !== undefined && random !== found.operation.random)
       throw new QdfsError("VERSION_DIFFERS", `version ${version} of ${typedName(path)} was made by another operation`, { path });
+    if (this.dryRun)
+      return output.row({ path, version, dryRun: true }, `would be permanently deleted: ${typedName(path)}@${version}`);
     await (await windowsOf(client)).discard(path, found, author(), (text) => output.notice(text));
     output.row({ path, version }, `${typedName(path)}@${version} permanently deleted`);
   }
@@ -90,23 +106,35 @@ export class RmCommand extends WriteCommand {
   async #removeTree(client: Client, output: Output, directory: Path): Promise<void> {
     const report = new BatchReport(output);
     const by = author();
-    const struck = await strikeLeftOut(client, directory);
+    const struck = this.dryRun ? 0 : await strikeLeftOut(client, directory);
     if (struck > 0) output.notice(`${formatFiles(struck)} that the move from MinIO has left out will not be fetched`);
     const listing = client.list(directory, { recursive: true });
+    const buckets = new Set<string>();
+    const noteBucket = (name: Path): void => {
+      const bucket = bucketOf(name);
+      if (bucket !== undefined && (directory === ROOT || directory === `/${bucket}`)) buckets.add(bucket);
+    };
+    const removeDirectory = (marker: Path): Promise<boolean> =>
+      this.dryRun ? previewMarker(client, output, marker) : removeMarker(client, marker, by);
+    noteBucket(markerOf(directory));
     await manyAtOnce(output, directory, listing, async (entry) => {
-      if (entry.directory) return await report.attemptDirectory(entry.path, () => removeMarker(client, entry.path, by));
+      noteBucket(entry.path);
+      if (entry.directory) return await report.attemptDirectory(entry.path, () => removeDirectory(entry.path));
       await report.attempt(entry.path, async () => {
+        if (this.dryRun) return sayWouldDelete(output, entry.path);
         // It is not an error if another client has already deleted the file.
         const removed = await ifFound(client.remove(entry.path, { by }));
         if (removed !== undefined) output.row({ path: removed.path, version: removed.version });
       });
     });
-    if (directory !== ROOT) await report.attemptDirectory(directory, () => removeMarker(client, markerOf(directory), by));
+    if (directory !== ROOT) await report.attemptDirectory(directory, () => removeDirectory(markerOf(directory)));
     sayIncomplete(output, listing);
     if (report.isEmpty && struck === 0)
       throw new QdfsError("NOT_FOUND", `there is nothing under ${directory}`, { path: directory });
-    if (report.done + report.failed === 0) output.notice(`directory deleted`);
-    else output.notice(`${formatFiles(report.done)} deleted`);
+    const what = report.done + report.failed === 0 ? "directory" : formatFiles(report.done);
+    output.notice(`${what} ${this.dryRun ? "would be " : ""}deleted`);
+    if (buckets.size > 0)
+      await (await import("../../output/deletion-warnings.ts")).warnOfLeftovers(client, output, this, [...buckets]);
     report.finish();
   }
 }
@@ -129,4 +157,30 @@ async function strikeLeftOut(client: Client, directory: Path): Promise<number> {
 /** Removes a directory's marker. Returns false if there is none, as for a directory that exists only through its contents. */
 async function removeMarker(client: Client, marker: Path, by: string): Promise<boolean> {
   return (await ifFound(client.remove(marker, { by }))) !== undefined;
+}
+
+/** The dry run of `removeMarker`. As in a real run, --json has rows only for files. */
+async function previewMarker(client: Client, output: Output, marker: Path): Promise<boolean> {
+  if ((await client.head(marker)) === undefined) return false;
+  output.text(`would be deleted: ${typedName(marker)}`);
+  return true;
+}
+
+/** The dry run of deleting a file. @throws QdfsError NOT_FOUND, VERSION_DIFFERS */
+async function removable(
+  client: Client,
+  path: Path,
+  wanted: VersionCondition | undefined,
+): Promise<{ readonly version: number }> {
+  const current = await client.head(path);
+  if (current === undefined) throw new QdfsError("NOT_FOUND", `${typedName(path)} does not exist`, { path });
+  const { version = current.version, random = current.operation.random } = wanted ?? {};
+  if (version === current.version && random === current.operation.random) return current;
+  throw new QdfsError("VERSION_DIFFERS", `${typedName(path)} is at version ${current.version}#${current.operation.random}`, {
+    path,
+  });
+}
+
+function sayWouldDelete(output: Output, path: Path): void {
+  output.row({ path, dryRun: true }, `would be deleted: ${typedName(path)}`);
 }

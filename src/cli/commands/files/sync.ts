@@ -1,7 +1,7 @@
 import { relative, resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import { type Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
@@ -11,12 +11,17 @@ import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mi
 import { type IgnoreFilter, ignoredBy } from "../../../host/sync/ignored.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
 import { LackingProperties } from "../../../host/sync/properties.ts";
-import type { TreeSide } from "../../../host/sync/side.ts";
+import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
+import { sweptBySync } from "../../locations/top-directory.ts";
+import type { Deletion } from "../../output/deletion-warnings.ts";
 import type { Output } from "../../output/output.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
+
+/** A warning names at most this many files and directories. */
+const NAMES_SHOWN_MAX = 10;
 
 const NOT_A_BACKUP = "a sync carries no earlier versions, bucket settings, users, keys or encryption; `qdfs backup --to` does";
 
@@ -40,7 +45,8 @@ export class SyncCommand extends WriteCommand {
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
       --delete deletes nothing if a file could not be copied, or if SOURCE has no files, which may mean that a disk is not
-      mounted.
+      mounted. Before it deletes whole buckets from qdfs:/, the command warns, names the buckets without a trash, and prints the
+      command that brings the files back. Their settings stay in force until \`qdfs bucket rm\`.
 
       On a case-insensitive file system, a file whose name has changed only in case is renamed. Of two names that differ only in
       case, the second is skipped, and the command fails.
@@ -102,6 +108,9 @@ export class SyncCommand extends WriteCommand {
           await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
         },
       });
+      const deletion = { cluster: target?.cluster ?? this.cluster, supernode: this.supernode, dryRun: this.dryRun };
+      const swept = (await this.#sweptFromTop(client, source, other, target).catch(ignoreFailure)) ?? [];
+      await warnBefore(other, output, deletion, swept);
       const lacks = new LackingProperties();
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
@@ -112,7 +121,30 @@ export class SyncCommand extends WriteCommand {
       if (lacks.text !== "") output.notice(`the copy ${this.dryRun ? "would lack" : "lacks"} ${lacks.text}`);
       if (source !== undefined) output.notice(NOT_A_BACKUP);
       if (output.options.json) output.row({ event: "done", ...report.totals, ...(lacks.text !== "" && { lacks: lacks.kinds }) });
+      await warnAfter(
+        other,
+        output,
+        deletion,
+        swept.filter(({ name }) => !to.occupied.has(name)),
+      );
       return report.finish();
+    });
+  }
+
+  /** See `sweptBySync`. `client` belongs to the source, and `other` to the target. */
+  async #sweptFromTop(
+    client: Client,
+    source: Location | undefined,
+    other: Client,
+    target: Location | undefined,
+  ): Promise<readonly TreeItem[]> {
+    if (!this.deletes || target === undefined || parseDirectoryPath(target.path) !== ROOT) return [];
+    const from = sideOf(client, this.source, source, {});
+    if (!(await from.exists())) return [];
+    return await sweptBySync(other, ignoredBy(this.exclude, this.include), async (item) => {
+      // In a cluster, `find` misses a directory that has no marker.
+      if (!from.isLocal && item.kind === "directory") return await new ClusterSide(client, from.locationOf(item.name)).exists();
+      return (await from.find(item).catch(ignoreFailure)) !== undefined;
     });
   }
 
@@ -125,6 +157,20 @@ export class SyncCommand extends WriteCommand {
         hint: "correct the pattern, and try it with --dry-run",
       });
   }
+}
+
+async function warnBefore(client: Client, output: Output, deletion: Deletion, swept: readonly TreeItem[]): Promise<void> {
+  if (swept.length === 0) return;
+  const names = swept.slice(0, NAMES_SHOWN_MAX).map(({ location }) => location);
+  const more = swept.length > names.length ? ` and ${swept.length - names.length} more` : "";
+  const { warnOfEmptying } = await import("../../output/deletion-warnings.ts");
+  await warnOfEmptying(client, output, deletion, `from the top directory what the source lacks: ${names.join(", ")}${more}`);
+}
+
+async function warnAfter(client: Client, output: Output, deletion: Deletion, swept: readonly TreeItem[]): Promise<void> {
+  const buckets = swept.filter(({ kind }) => kind === "directory").map(({ name }) => name);
+  if (buckets.length === 0) return;
+  await (await import("../../output/deletion-warnings.ts")).warnOfLeftovers(client, output, deletion, buckets);
 }
 
 function spellingsOf(text: string, location: Location | undefined): readonly string[] {

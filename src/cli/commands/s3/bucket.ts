@@ -251,6 +251,8 @@ class BucketRmCommand extends BucketCommand {
   static override usage = Command.Usage({
     details: `
       Deletes a bucket with its settings and its policy. The bucket must have neither objects nor versions.
+
+      This also deletes the settings that stay in force after \`qdfs rm -r\` or \`qdfs mv\` has removed the bucket's directory.
     `,
     examples: [["Delete an empty bucket", "$0 bucket rm cache"]],
   });

@@ -1,0 +1,56 @@
+/** Recognizes the commands that empty the top directory, as an unset variable in `/$BUCKET` makes them do. */
+import type { Client } from "../../client/connect.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { unmarked } from "../../core/base/register-name.ts";
+import type { IgnoreFilter } from "../../host/sync/ignored.ts";
+import type { TreeItem } from "../../host/sync/side.ts";
+
+type Paths = readonly { readonly path: Path }[];
+
+/**
+ * Whether `rm` leaves no file in the cluster. `targets` are the `typed` paths with their patterns expanded. It is no slip to name
+ * single files, or one bucket that happens to be the only one.
+ */
+export async function removesEverything(client: Client, typed: Paths, targets: Paths, recursive: boolean): Promise<boolean> {
+  const doomed = new Set(targets.map(({ path }) => path));
+  if (doomed.has(ROOT)) return (await Array.fromAsync(client.list(ROOT, { limit: 1 }))).length > 0;
+  const [named, reached] = [topNames(typed), topNames(targets)];
+  const hasTopPattern = [...reached].some((name) => !named.has(name));
+  if (!hasTopPattern && !(recursive && reached.size > 1)) return false;
+  let removesAny = false;
+  const empties = async (directory: Path): Promise<boolean> => {
+    for await (const entry of client.list(directory)) {
+      const path = unmarked(entry.path);
+      if (path === directory) continue;
+      if (doomed.has(path) && (recursive || !entry.directory)) removesAny = true;
+      else if (!entry.directory || !(await empties(path))) return false;
+    }
+    return true;
+  };
+  return (await empties(ROOT)) && removesAny;
+}
+
+function topNames(paths: Paths): ReadonlySet<string> {
+  return new Set(paths.map(({ path }) => path.split("/")[1] ?? ""));
+}
+
+/**
+ * The names that `sync --delete` removes from the top directory, if they include a bucket or are all that is there. Otherwise
+ * the result is empty, so that a regular copy of a whole cluster gets no warning.
+ */
+export async function sweptBySync(
+  client: Client,
+  ignored: IgnoreFilter,
+  isInSource: (item: TreeItem) => Promise<boolean>,
+): Promise<readonly TreeItem[]> {
+  const swept: TreeItem[] = [];
+  let keepsAny = false;
+  for await (const { path, directory, sizeBytes, modifiedAtMs } of client.list(ROOT)) {
+    const location = unmarked(path);
+    const item: TreeItem = { name: location.slice(1), kind: directory ? "directory" : "file", location, sizeBytes, modifiedAtMs };
+    if (ignored(item) || (await isInSource(item))) keepsAny = true;
+    else swept.push(item);
+  }
+  return !keepsAny || swept.some(({ kind }) => kind === "directory") ? swept : [];
+}

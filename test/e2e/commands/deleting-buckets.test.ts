@@ -1,0 +1,161 @@
+/** What commands say when they empty the top directory or leave a bucket's settings behind. Their advice is run as printed. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { type Client, connect } from "../../../src/client/connect.ts";
+import { ifFound } from "../../../src/core/base/if-found.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { NOBODY } from "../../cli/run-cli.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+
+setDefaultTimeout(PATIENCE_MS);
+
+const FILES = ["/.hidden/a", "/docs/team/b", "/photos/c"];
+/** With this default cluster, advice works only if it names its own cluster. */
+const ELSEWHERE = { env: { QDFS_SUPERNODE: NOBODY } };
+const local = scratch();
+let cluster: LocalCluster;
+let client: Client;
+let buckets: Buckets;
+let token: string;
+
+beforeAll(async () => {
+  cluster = await startSmallCluster({ superFlags: ["--secure"] });
+  token = cluster.env.QDFS_SUPERNODE ?? "";
+  client = await connect({ addresses: [token] });
+  buckets = new Buckets(client, realRuntime("quiet"));
+  await cluster.ok(["cluster", "add", "home", token]);
+  await buckets.create("photos", "", false, { publicRead: true });
+  for (const path of [...FILES, "/docs/deleted-on-purpose"]) await client.put(path, Buffer.from(path));
+  await client.makeDirectory("/docs/team");
+  await client.remove("/docs/deleted-on-purpose");
+  mkdirSync(join(local.path, "dist"));
+  writeFileSync(join(local.path, "dist/index.html"), "page");
+});
+
+afterAll(async () => {
+  await client.close();
+  await cluster.stop();
+  local[Symbol.dispose]();
+});
+
+async function files(): Promise<string[]> {
+  const entries = await Array.fromAsync(client.list("/", { recursive: true }));
+  return entries.filter(({ directory }) => !directory).map(({ path }) => path);
+}
+
+/** Runs the first command that the text suggests with this verb. */
+async function follow(text: string, verb: string): Promise<void> {
+  const [, command = "no advice"] = new RegExp(`qdfs (${verb} [^#\`\n]+)`).exec(text) ?? [];
+  await cluster.ok(command.trim().split(" "), ELSEWHERE);
+}
+
+test.each([
+  ["-r /", true],
+  ["-rf /*", true],
+  ["-r /*/*", true],
+  ["-r /.hidden /docs /photos", true],
+  ["-r /docs /photos", false],
+  ["-r /p*", false],
+  ["/*/c", false],
+])("rm --dry-run %s deletes nothing, and warns of the top directory: %p", async (typed, warns) => {
+  const { stdout, stderr } = await cluster.ok(["rm", "--dry-run", ...typed.split(" ")]);
+  expect(`${stdout}`).toContain("would be deleted: /photos/c\n");
+  expect(stderr.includes("would delete every file under /")).toBe(warns);
+  expect(await files()).toEqual(FILES);
+  expect(await client.head("/photos/")).toBeDefined();
+});
+
+test("a dry run discards no version, and fails as the real command does", async () => {
+  expect(await cluster.rows(["rm", "-n", "--discard", "1", "/photos/c"])).toEqual([
+    { path: "/photos/c", version: 1, dryRun: true },
+  ]);
+  for (const words of [["/missing"], ["/docs/deleted-on-purpose"], ["/docs"], ["--if-version", "9", "/photos/c"]])
+    expect((await cluster.run(["rm", "-n", ...words])).exit).toBe((await cluster.run(["rm", ...words])).exit);
+  expect(await files()).toEqual(FILES);
+});
+
+test.each(["home:/", "home:/*"])("rm -rfq %s warns first, and its undo brings back exactly what it deleted", async (path) => {
+  const { stderr } = await cluster.ok(["rm", "-rfq", path], ELSEWHERE);
+  expect(stderr).toStartWith("warning: this command deletes every file under /");
+  expect(stderr).toContain("the bucket photos is gone");
+  expect(stderr).not.toContain("no trash");
+  expect(await files()).toEqual([]);
+  await follow(stderr, "restore");
+  expect(await files()).toEqual(FILES);
+});
+
+test("sync --delete warns of the buckets that it deletes, and its undo brings them back", async () => {
+  const { stderr } = await cluster.ok(
+    ["sync", "--delete", "--exclude", "/.hidden", join(local.path, "dist"), "home:/"],
+    ELSEWHERE,
+  );
+  expect(stderr).toStartWith("warning: this command deletes from the top directory what the source lacks: /docs, /photos\n");
+  expect(stderr).toContain("qdfs bucket rm -c home photos");
+  expect(await files()).toEqual(["/.hidden/a", "/index.html"]);
+  await follow(stderr, "restore");
+  await client.remove("/index.html");
+  expect(await files()).toEqual(FILES);
+});
+
+test("a sync of the whole cluster that deletes no bucket does not warn", async () => {
+  const copy = join(local.path, "copy");
+  await cluster.ok(["sync", "qdfs:/", copy]);
+  await client.put("/extra", Buffer.from("x"));
+  for (const source of ["home:/", copy])
+    expect((await cluster.ok(["sync", "--delete", source, "qdfs:/"])).stderr).not.toContain("warning");
+  expect(await files()).toEqual(FILES);
+});
+
+test("a token for one folder still deletes it", async () => {
+  const [limited] = await cluster.rows<{ token: string }>(["token", "create", "--role", "writer", "--prefix", "/docs/team"]);
+  const address = limited?.token ?? "";
+  const { stderr } = await cluster.ok(["rm", "-r", "/docs/team"], { env: { QDFS_SUPERNODE: address } });
+  expect(stderr).toBe("1 file deleted\n");
+});
+
+test("the warning names the buckets without a trash, hides a token, and its undo restores the other buckets", async () => {
+  await buckets.create("cache", "", false, { hasNoTrash: true });
+  const before = await files();
+  await client.put("/cache/lost", Buffer.from("x"));
+  const { stderr } = await cluster.ok(["rm", "-r", "--json", "--supernode", token, "/"]);
+  const { warning } = JSON.parse(stderr.split("\n")[0] ?? "");
+  expect(warning).toMatchObject({ withoutTrash: ["cache"], message: expect.stringContaining("no trash: cache") });
+  expect(stderr).not.toContain(token);
+  await cluster.run(warning.undo.replace("TOKEN", token).split(" ").slice(1), ELSEWHERE);
+  // A bucket without a trash is purged in the background, so its file may still have come back.
+  await ifFound(client.remove("/cache/lost"));
+  expect(await files()).toEqual(before);
+  await buckets.remove("cache", "");
+});
+
+test("rm -r names the settings of a deleted bucket, even after a purge, until bucket rm deletes them", async () => {
+  await buckets.change("photos", () => ({ lifecycle: [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }] }), "");
+  await buckets.create("plain", "");
+  expect((await cluster.ok(["rm", "-r", "/plain", "/photos/*"])).stderr).not.toContain("warning");
+  const { stderr } = await cluster.ok(["rm", "-r", "home:/photos"]);
+  expect(stderr).toContain("new files under that name: public access, lifecycle rules\n");
+  await cluster.ok(["purge", "--trash", "/photos"]);
+  await follow(stderr, "bucket rm");
+  expect(await buckets.readSettings("photos")).toBeUndefined();
+});
+
+test("a bucket with versions, which bucket rm refuses, gets advice that works", async () => {
+  await cluster.ok(["bucket", "create", "versioned", "--versions", "on"]);
+  await client.put("/versioned/a", Buffer.from("x"));
+  const { stderr } = await cluster.ok(["rm", "-r", "home:/versioned"]);
+  await follow(stderr, "mkdir");
+  expect((await buckets.list()).map(({ name }) => name)).toContain("versioned");
+});
+
+test("mv names the settings that stay behind, and the command that deletes them", async () => {
+  await buckets.create("site", "", false, { publicRead: true });
+  await client.put("/site/page", Buffer.from("x"));
+  const { stderr } = await cluster.ok(["mv", "home:/site", "home:/archive"]);
+  expect(stderr).toContain("stay with the name /site: public access");
+  await follow(stderr, "bucket rm");
+  expect(await buckets.readSettings("site")).toBeUndefined();
+  expect(await files()).toContain("/archive/page");
+});
