@@ -1,28 +1,20 @@
 /** Applies a provisioning file under a lease, so that servers which start together apply it once, and records its digests. */
+import { hostname } from "node:os";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { pause } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
-import { andList } from "../../core/base/text.ts";
 import { asQdfsError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
 import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
-import {
-  type Claim,
-  claimOf,
-  emptyRecord,
-  type ProvisionRecord,
-  provisionRegister,
-  standingOf,
-  withClaims,
-  withProblem,
-} from "../../frontends/buckets/provision-record.ts";
-import { type Entry, fieldsOf, isSameValue } from "../../host/provisioning/entries.ts";
+import { emptyRecord, type ProvisionRecord, provisionRegister } from "../../frontends/buckets/provision-record.ts";
+import { among, type FieldName, namesOf, pathOf } from "../../host/provisioning/outline.ts";
 import type { Declaration } from "./declaration.ts";
 import { type Plan, planChanges, type Target } from "./plan.ts";
+import { afterBeginning, afterProgress, afterSuccess, isIdle, type Run, skippedWarnings, unrelatedFile } from "./run.ts";
+import { successionOf } from "./succession.ts";
 
 /** How long a run waits for another run, or for a complete listing. */
 const WAIT_MS = 60_000;
 const BEGUN_MAX = 10_000;
-const NAMED_FIELDS_MAX = 10;
 
 const CODEC: LeaseCodec<ProvisionRecord> = {
   holderOf: ({ holder }) => holder,
@@ -34,146 +26,104 @@ export interface ApplyOptions {
   /** The name of a server that starts. It applies only the declarations that have changed. Undefined: all are applied. */
   readonly server?: string | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Allows changes that permanently delete data. */
+  /** Allows changes that permanently delete data, and a main file that shares no entry with the last one. */
   readonly yes?: boolean | undefined;
 }
 
 export type Outcome = Pick<Plan, "differences" | "losses" | "warnings">;
 
-/** A stated field. */
-interface Field extends Claim {
-  readonly entry: Entry;
-  /** As in `buckets.photos.quota`. */
-  readonly path: string;
-  readonly standing: ReturnType<typeof standingOf>;
-}
-
 /** A refusal comes before the first change, and names the line. A run that has failed can be repeated. @throws QdfsError */
 export async function applyDeclaration(target: Target, declaration: Declaration, options: ApplyOptions = {}): Promise<Outcome> {
   const { client, runtime } = target;
-  const { server, dryRun, yes } = options;
   const lease = new Lease(runtime, provisionRegister(client), CODEC, { by: target.by });
   const exhausted = (failure: unknown): QdfsError => {
     const why = failure === undefined ? "another run is still applying a file" : "not all DataNodes respond";
     return new QdfsError("CLUSTER_WAITING", `the provisioning file cannot be applied now, because ${why}`);
   };
   const policy = { limit: deadline(runtime.clock, WAIT_MS), on: isUnavailable, between: backoff(runtime, 50, 500), exhausted };
-  return await retry<Outcome>(policy, async () => {
-    const found = await lease.read();
-    const record = found?.value ?? emptyRecord(runtime.random.hex(32));
-    const stated = statedFields(record, declaration, server);
-    const due = new Set(stated.filter(({ standing }) => standing === "new").map(({ path }) => path));
-    const skipped = skippedWarnings(stated, declaration);
-    // Other servers may have changed their own parts of the record meanwhile.
-    const store = (change: (current: ProvisionRecord) => ProvisionRecord) =>
-      provisionRegister(client).update((current = record) => change(current));
-    if (due.size === 0 && server !== undefined) {
-      const settled = (current: ProvisionRecord) => afterSuccess(current, declaration, stated, server);
-      if (!dryRun && settled(record) !== record) await store(settled);
-      return { differences: [], losses: [], warnings: skipped };
-    }
-    // What another run has half done is no basis for a plan.
-    if (record.holder !== "" && !dryRun && !lease.isHeldIn(record)) {
-      if ((await lease.tryAcquire(found, record)) !== undefined) await lease.release({});
-      return again();
-    }
-    const plan = await planChanges(target, declaration, (entry, field) => due.has(pathOf(entry, field)), record.begun);
-    const outcome = { ...plan, warnings: [...skipped, ...plan.warnings] };
-    const fields = stated.filter(({ entry }) => !plan.leftOut.includes(entry));
-    const succeeded = (current: ProvisionRecord) => afterSuccess(current, declaration, fields, server);
-    if (dryRun || (plan.differences.length === 0 && succeeded(record) === record)) return outcome;
-    if (plan.losses[0] !== undefined && !yes) throw plan.losses[0];
-    const created = plan.differences.flatMap(({ entry, before }) => (entry.kind === "buckets" && !before ? entry.name : []));
-    const begun = [...new Set([...record.begun, ...created])].slice(-BEGUN_MAX);
-    // This fails if another run has begun since the record was read.
-    if ((await lease.tryAcquire(found, { ...record, begun })) === undefined) return again();
-    const done = new AbortController();
-    const renewing = (async () => {
-      for (await pause(runtime.timers, LEASE_RENEW_MS, done.signal); !done.signal.aborted; ) {
-        await lease.renew({}).catch(ignoreFailure);
-        await pause(runtime.timers, LEASE_RENEW_MS, done.signal);
-      }
-    })();
-    // What a run has stored counts as applied even if the rest fails. Otherwise the next start would undo later changes to it.
-    const pending = new Set(plan.differences.flatMap(({ entry }) => pathsOf(entry)));
-    const progressed = (current: ProvisionRecord): ProvisionRecord =>
-      withFieldsApplied(
-        current,
-        fields.filter(({ path }) => !pending.has(path)),
-        server,
-      );
-    try {
-      await plan.apply({
-        stored: (entry) => {
-          for (const path of pathsOf(entry)) pending.delete(path);
-        },
-        save: async () => void (await store(progressed)),
-      });
-      await store((current) => ({ ...succeeded(current), begun: [] }));
-      return outcome;
-    } catch (error) {
-      await store(progressed).catch(ignoreFailure);
-      throw error;
-    } finally {
-      done.abort();
-      await renewing;
-      await lease.release({});
-    }
-  }).catch((error: unknown) => {
+  const attempt = async () => (await tryApplying(target, lease, declaration, options)) ?? again();
+  return await retry<Outcome>(policy, attempt).catch((error: unknown) => {
     throw asQdfsError(error);
   });
 }
 
-function pathOf({ kind, name }: Entry, field: string): string {
-  return `${kind}.${name}.${field}`;
+/** Undefined: another run is in the way. */
+async function tryApplying(
+  target: Target,
+  lease: Lease<ProvisionRecord>,
+  declaration: Declaration,
+  { server, dryRun, yes }: ApplyOptions,
+): Promise<Outcome | undefined> {
+  const found = await lease.read();
+  const record = found?.value ?? emptyRecord(target.runtime.random.hex(32));
+  const run: Run = { ...successionOf(record, declaration, server), record, declaration, server, host: hostname() };
+  const skipped = skippedWarnings(run);
+  if (isIdle(run) && (dryRun || afterSuccess(record, run, () => true, []) === record))
+    return { differences: [], losses: [], warnings: skipped };
+  // What another run has half done is no basis for a plan.
+  if (record.holder !== "" && !dryRun && !lease.isHeldIn(record)) {
+    if ((await lease.tryAcquire(found, record)) !== undefined) await lease.release({});
+    return undefined;
+  }
+  const unrelated = unrelatedFile(run);
+  if (unrelated !== undefined && !yes && !dryRun) throw unrelated;
+  const plan = await planChanges(target, run);
+  const outcome = { ...plan, losses: [unrelated ?? [], plan.losses].flat(), warnings: [...skipped, ...plan.warnings] };
+  if (dryRun || (plan.differences.length === 0 && afterPlan(record, run, plan) === record)) return outcome;
+  if (plan.losses[0] !== undefined && !yes) throw plan.losses[0];
+  const created = plan.differences.flatMap(({ entry, before }) => (entry.kind === "buckets" && !before ? entry.name : []));
+  const begun = [...new Set([...record.begun, ...created])].slice(-BEGUN_MAX);
+  // This fails if another run has begun since the record was read.
+  if ((await lease.tryAcquire(found, { ...afterBeginning(run), begun })) === undefined) return undefined;
+  await whileRenewing(target, lease, () => carryOut(target, run, plan));
+  return outcome;
 }
 
-function pathsOf(entry: Entry): readonly string[] {
-  return [...fieldsOf(entry).keys()].map((field) => pathOf(entry, field));
+function afterPlan(current: ProvisionRecord, run: Run, { leftOut, remaining }: Plan): ProvisionRecord {
+  const isLeftOut = among(leftOut.flatMap(namesOf));
+  return afterSuccess(current, run, (field) => !isLeftOut(field), remaining);
 }
 
-function statedFields(record: ProvisionRecord, { entries }: Declaration, server: string | undefined): readonly Field[] {
-  return entries.flatMap((entry) => {
-    const claim = (field: string, value: unknown): Claim => claimOf(record, entry.kind, entry.name, field, value);
-    // An entry that the file adds, or brings back, is applied as a whole.
-    const isAllNew = server === undefined || standingOf(record, claim("absent", entry.values.absent), server) === "new";
-    return [...fieldsOf(entry)].map(([field, value]): Field => {
-      const own = claim(field, value);
-      return { ...own, entry, path: pathOf(entry, field), standing: isAllNew ? "new" : standingOf(record, own, server) };
+/** What a run has stored counts as applied even if the rest fails. Otherwise the next start would undo later changes to it. */
+async function carryOut({ client }: Target, run: Run, plan: Plan): Promise<void> {
+  const pending = new Set([...plan.leftOut, ...plan.differences.map(({ entry }) => entry)].flatMap(namesOf).map(pathOf));
+  const isStored = (field: FieldName): boolean => !pending.has(pathOf(field));
+  let { disabled } = run.record;
+  // Other servers may have changed their own parts of the record meanwhile.
+  const store = async (change: (current: ProvisionRecord) => ProvisionRecord): Promise<void> =>
+    void (await provisionRegister(client).update((current = run.record) => ({ ...change(current), disabled })));
+  const save = (): Promise<void> => store((current) => afterProgress(current, run, isStored));
+  try {
+    await plan.apply({
+      stored: (entry) => {
+        for (const field of namesOf(entry)) pending.delete(pathOf(field));
+      },
+      marked: (marks) => {
+        disabled = marks;
+      },
+      save,
     });
-  });
+    await store((current) => ({ ...afterPlan(current, run, plan), begun: isIdle(run) ? current.begun : [] }));
+  } catch (error) {
+    await save().catch(ignoreFailure);
+    throw error;
+  }
 }
 
-function skippedWarnings(fields: readonly Field[], { source }: Declaration): readonly string[] {
-  const paths = fields.filter(({ standing }) => standing === "replaced").map(({ path }) => path.replace(/\.absent$/, ""));
-  if (paths.length === 0) return [];
-  const more = paths.length > NAMED_FIELDS_MAX ? [`${paths.length - NAMED_FIELDS_MAX} more`] : [];
-  const named = andList([...paths.slice(0, NAMED_FIELDS_MAX), ...more]);
-  return [`${source.name} is not applied to ${named}, which another file has changed since. \`qdfs provision FILE\` applies it`];
-}
-
-function withFieldsApplied(record: ProvisionRecord, fields: readonly Field[], server: string | undefined): ProvisionRecord {
-  const claims = fields.map((field) => ({ ...field, isApplied: field.standing === "new" }));
-  return withClaims(record, server, claims);
-}
-
-/** Returns `record` itself if the run changes nothing in it. */
-function afterSuccess(
-  record: ProvisionRecord,
-  { source }: Declaration,
-  fields: readonly Field[],
-  server: string | undefined,
-): ProvisionRecord {
-  // After the command, a server that still cannot apply its file says so again at its next start.
-  const solved = server === undefined ? record.servers.map(({ name }) => name) : [server];
-  const after = solved.reduce((all, name) => withProblem(all, name, undefined), withFieldsApplied(record, fields, server));
-  const entries = [...new Set(fields.map(({ entry }) => entry))].map((entry): ProvisionRecord["entries"][number] => [
-    entry.kind,
-    entry.name,
-    [...fieldsOf(entry).keys()],
-  ]);
-  const has = (wanted: Field["standing"]): boolean => fields.some(({ standing }) => standing === wanted);
-  const isOlder = has("replaced") && !has("new");
-  const isSame = after.file !== "" && isSameValue(after.entries, entries);
-  return isOlder || isSame ? after : { ...after, file: source.name, entries };
+/** Keeps the lease while `work` runs, and then releases it. */
+async function whileRenewing({ runtime }: Target, lease: Lease<ProvisionRecord>, work: () => Promise<void>): Promise<void> {
+  const done = new AbortController();
+  const renewing = (async () => {
+    for (await pause(runtime.timers, LEASE_RENEW_MS, done.signal); !done.signal.aborted; ) {
+      await lease.renew({}).catch(ignoreFailure);
+      await pause(runtime.timers, LEASE_RENEW_MS, done.signal);
+    }
+  })();
+  try {
+    await work();
+  } finally {
+    done.abort();
+    await renewing;
+    await lease.release({});
+  }
 }

@@ -39,6 +39,10 @@ import { Place, type Source } from "./source.ts";
 export interface Declaration {
   readonly source: Source;
   readonly entries: readonly Entry[];
+  /** Whether this is the store's main file, which withdraws what it has stopped declaring. */
+  readonly prunes: boolean;
+  /** The buckets that the server's --bucket flags make public at every start. */
+  readonly publicByFlag: ReadonlySet<string>;
   /** Whether grants may name buckets that do not exist, because the server's mirror creates them later. */
   readonly awaitsBuckets: boolean;
 }
@@ -72,11 +76,14 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
   };
   const root = new Fields(source.root, new Place(source), "a provisioning file");
   const tables = Object.entries(NOUNS).map(([kind]) => [kind, root.get(kind, table) ?? {}] as const);
+  const prunes = root.get("prune", toggle) ?? false;
   root.requireNoOthers();
   const entries = tables.flatMap(([kind, all]) =>
     Object.entries(all).map(([name, given]): Entry => {
       const place = root.place.at(kind, name);
       const fields = new Fields(table(given ?? {}, place), place, `a ${NOUNS[kind as Kind]}`);
+      if (isTable(given) && Object.hasOwn(given, "prune"))
+        throw place.at("prune").mistake("prune belongs at the top of the file, before the first table");
       const absent = fields.get("absent", toggle) ?? false;
       if (absent && kind === "buckets") throw place.at("absent").mistake("a file never removes a bucket. Use `qdfs bucket rm`");
       // The other fields may stay in the file, although their secrets are gone.
@@ -87,7 +94,8 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
     }),
   );
   requireNoneAbsent(entries, root.place);
-  return { source, entries, awaitsBuckets: surroundings.hasMirror ?? false };
+  const publicByFlag = new Set(surroundings.buckets?.flatMap(({ name, publicRead }) => (publicRead ? name : [])));
+  return { source, entries, prunes, publicByFlag, awaitsBuckets: surroundings.hasMirror ?? false };
 }
 
 /** An entry cannot refer to one that the file removes. */

@@ -2,33 +2,27 @@
 import { untilUncached } from "../../client/cluster/cache-group.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
-import { Buckets } from "../../frontends/buckets/buckets.ts";
-import { isPublic } from "../../frontends/iam/policy/decide.ts";
-import { Policies, type SentPolicy } from "../../frontends/iam/policy/policies.ts";
-import { policyWarnings } from "../../frontends/iam/policy/warnings.ts";
-import { readUsers, UserAdministration } from "../../frontends/iam/users/administration.ts";
-import type { ChangeContext } from "../../frontends/iam/users/changes.ts";
-import { NO_USERS, type Users } from "../../frontends/iam/users/model.ts";
+import type { ProvisionRecord } from "../../frontends/buckets/provision-record.ts";
+import { UserAdministration } from "../../frontends/iam/users/administration.ts";
 import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.ts";
-import { checkedPolicy } from "../../frontends/s3/gateway/bucket-access.ts";
 import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
 import type { Administrator } from "../../frontends/s3/provision.ts";
 import {
-  type BucketValues,
+  changedFields,
   type Entry,
   fieldsOf,
-  indexOf,
-  isDefault,
   isSameValue,
+  merged,
   NOUNS,
   ofKind,
-  type PolicyValue,
   withFields,
 } from "../../host/provisioning/entries.ts";
-import { readBuckets, type StoredBucket, userEntries } from "../../host/provisioning/stored-entries.ts";
+import { among, type FieldName } from "../../host/provisioning/outline.ts";
+import { readStore, type StoreState } from "../../host/provisioning/stored-entries.ts";
 import { withPolicyAuthor } from "../administration/policy-author.ts";
-import { checkBucket, storeRestrictions } from "./bucket-changes.ts";
-import type { Declaration } from "./declaration.ts";
+import { type BucketPlan, type BucketScope, planBucket, storeBucket } from "./bucket-plan.ts";
+import { planPruning } from "./pruning.ts";
+import { isIdle, type Run } from "./run.ts";
 import { Place } from "./source.ts";
 import { changeOfUsers } from "./user-changes.ts";
 
@@ -53,43 +47,99 @@ export interface Plan {
   readonly warnings: readonly string[];
   /** The entries of the file that cannot be created, and are no mistake. */
   readonly leftOut: readonly Entry[];
+  /** The rights and rules that the file has dropped, and that the store has afterwards. */
+  readonly remaining: readonly FieldName[];
   apply(progress: Progress): Promise<void>;
 }
 
 export interface Progress {
   /** The fields of this entry are in the store. */
   stored(entry: Entry): void;
+  /** These are now the keys that pruning has disabled. */
+  marked(disabled: ProvisionRecord["disabled"]): void;
   /** Called before slow work, during which the process may be killed. */
   save(): Promise<void>;
 }
 
-/** Says whether a field of an entry is to be applied. */
-export type Selection = (entry: Entry, field: string) => boolean;
+const NO_CHANGES: Plan = { differences: [], losses: [], warnings: [], leftOut: [], remaining: [], apply: async () => {} };
 
-/**
- * Writes nothing. `begun` are the buckets that an interrupted run was to create.
- * @throws QdfsError for a mistake in the file, with its line; BucketError ServiceUnavailable
- */
-export async function planChanges(
-  target: Target,
-  { source, entries, awaitsBuckets }: Declaration,
-  isDue: Selection,
-  begun: readonly string[],
-): Promise<Plan> {
+/** Writes nothing. @throws QdfsError for a mistake in the file, with its line; BucketError ServiceUnavailable */
+export async function planChanges(target: Target, run: Run): Promise<Plan> {
+  if (isIdle(run)) return NO_CHANGES;
   const { client, runtime, by } = target;
-  const root = new Place(source);
+  const { declaration, record } = run;
+  const root = new Place(declaration.source);
   const administration = new UserAdministration(client, runtime, by);
   const context = await administration.context();
-  const buckets = await readBuckets(client, runtime);
-  const needsUsers = entries.some((entry) => entry.kind !== "buckets" || entry.values.policy);
-  const users = needsUsers ? await readUsers(client, runtime) : NO_USERS;
-  const find = indexOf([...[...buckets.values()].map(({ entry }) => entry), ...userEntries(users)]);
-  const warnings: string[] = [];
+  const store = await readStore(client, runtime, needsUsers(run));
+  const { due, leftOut, warnings } = selectDue(store, run);
+  const pruning = planPruning(store, due, declaration, run, record.disabled);
+  const wanted = merged(due, pruning.entries);
 
-  const leftOut = ofKind(entries, "service-accounts").filter(
-    ({ kind, name, values: { expires } }) => expires && expires <= client.timeMs() && find(kind, name) === undefined,
+  const ofUsers = wanted.flatMap((one) =>
+    one.kind === "buckets" ? [] : (changedFields(one, store.find(one.kind, one.name)) ?? []),
   );
-  for (const { name } of leftOut) warnings.push(`the service account ${name} is not created, because it has expired`);
+  const bucketNames = new Set([...store.buckets.keys(), ...ofKind(declaration.entries, "buckets").map(({ name }) => name)]);
+  const change = changeOfUsers(ofUsers, root, (name) => declaration.awaitsBuckets || bucketNames.has(name));
+  const users = change(store.users, context);
+
+  const scope: BucketScope = { target, root, buckets: store.buckets, begun: new Set(record.begun), users, context };
+  const bucketPlans: BucketPlan[] = [];
+  for (const entry of ofKind(wanted, "buckets")) {
+    const plan = await planBucket(scope, entry);
+    if (plan !== undefined) bucketPlans.push(plan);
+  }
+  const ofBuckets = bucketPlans.map(({ entry }) => entry);
+
+  const apply = async (progress: Progress, author?: PolicyAuthor): Promise<void> => {
+    const current = ofUsers.length === 0 ? store.users : (await administration.change(change)).after;
+    for (const entry of ofUsers) progress.stored(entry);
+    progress.marked(pruning.marksFor(current));
+    if (ofBuckets.length === 0) return;
+    if (ofUsers.length > 0) await progress.save();
+    const writing = { ...scope, users: current, author, slowestMs: (await client.clocks()).slowestMs };
+    await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, (entry) => storeBucket(writing, entry, progress.stored));
+    await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
+  };
+  const needsAuthor = ofBuckets.some(({ values }) => values.policy !== undefined);
+  return {
+    differences: [...ofUsers, ...ofBuckets].map((entry) => ({ entry, before: store.find(entry.kind, entry.name) })),
+    losses: bucketPlans.flatMap(({ losses }) => losses),
+    warnings: [
+      ...warnings,
+      ...usersPolicyWarnings(users, store.users),
+      ...ofUsers.flatMap(patternWarnings),
+      ...publicReadWarnings(store, due),
+      ...bucketPlans.flatMap((plan) => plan.warnings),
+      ...pruning.warnings,
+    ],
+    leftOut,
+    remaining: pruning.remaining,
+    apply: (progress) => (needsAuthor ? withPolicyAuthor(target, (author) => apply(progress, author)) : apply(progress)),
+  };
+}
+
+function needsUsers({ declaration, withdrawn, abandoned, record }: Run): boolean {
+  return (
+    declaration.entries.some((entry) => entry.kind !== "buckets" || entry.values.policy) ||
+    [...withdrawn, ...abandoned].some(({ kind }) => kind !== "buckets") ||
+    (record.disabled ?? []).length > 0
+  );
+}
+
+/** The entries of the file with the fields that this run applies. */
+function selectDue(
+  { buckets, find, nowMs }: StoreState,
+  { declaration: { entries }, stated }: Run,
+): Pick<Plan, "leftOut" | "warnings"> & { readonly due: readonly Entry[] } {
+  const isNew = among(stated.filter(({ standing }) => standing === "new").map(({ name }) => name));
+  const isDue = ({ kind, name }: Entry, field: string): boolean => isNew({ kind, name, field });
+  const leftOut = new Set<Entry>(
+    ofKind(entries, "service-accounts").filter(
+      ({ kind, name, values: { expires } }) => expires && expires <= nowMs && !find(kind, name),
+    ),
+  );
+  const warnings = [...leftOut].map(({ name }) => `the service account ${name} is not created, because it has expired`);
   // A policy gives nothing to a user that was added after it, so an unchanged policy is stored again with its new users.
   const added = new Set(
     entries.flatMap((entry) =>
@@ -106,132 +156,24 @@ export async function planChanges(
 
   const due = entries.flatMap((entry): Entry[] => {
     const selected = withFields(entry, (field, value) => isDue(entry, field) || (field === "policy" && namesAdded(entry, value)));
-    if (fieldsOf(selected).size === 0 || leftOut.some((one) => one === entry)) return [];
-    if (find(entry.kind, entry.name) !== undefined || isDue(entry, "absent")) return [selected];
+    if (fieldsOf(selected).size === 0 || leftOut.has(entry)) return [];
+    if (find(entry.kind, entry.name) !== undefined) return [selected];
+    if (isDue(entry, "absent")) return [entry];
     warnings.push(`the ${NOUNS[entry.kind]} ${entry.name} has been removed, and only \`qdfs provision FILE\` creates it again`);
     return [];
   });
-  const differenceOf = (entry: Entry, forced: readonly string[] = []): Difference[] => {
-    const before = find(entry.kind, entry.name);
-    if (before === undefined && entry.values.absent) return [];
-    const old = before && fieldsOf(before);
-    const differs = (field: string, value: unknown): boolean =>
-      !(old ? isSameValue(old.get(field), value) : isDefault(field, value));
-    const changed = withFields(entry, (field, value) => differs(field, value) || forced.includes(field));
-    return fieldsOf(changed).size === 0 ? [] : [{ entry: changed, before }];
-  };
-
-  const ofUsers = due.filter(({ kind }) => kind !== "buckets").flatMap((entry) => differenceOf(entry));
-  const bucketNames = new Set([...buckets.keys(), ...ofKind(entries, "buckets").map(({ name }) => name)]);
-  const change = changeOfUsers(
-    ofUsers.map(({ entry }) => entry),
-    root,
-    (name) => awaitsBuckets || bucketNames.has(name),
-  );
-  const usersAfter = change(users, context);
-  warnings.push(...usersPolicyWarnings(usersAfter, users));
-  for (const { entry } of ofUsers)
-    if (entry.kind === "users" || entry.kind === "groups")
-      for (const grant of [entry.values.read ?? [], entry.values.write ?? []].flat().filter((one) => /[*?]|\$\{/.test(one)))
-        warnings.push(
-          `the grant ${JSON.stringify(grant)} of ${entry.name} means a folder of exactly that name. Patterns need a policy`,
-        );
-
-  const ofBuckets: Difference[] = [];
-  const losses: Error[] = [];
-  for (const stated of ofKind(due, "buckets")) {
-    const { name } = stated;
-    const [place, stored] = [root.at("buckets", name), buckets.get(name)];
-    if (stored?.settings.copyOf !== undefined) throw place.mistake("a mirror fills this bucket, and sets it up", "WRONG_STATE");
-    const isNew = stored === undefined || (begun.includes(name) && (await isBlank(target, name)));
-    const strict = stated.values.strict ?? (isNew || undefined);
-    const entry = { ...stated, values: { ...stated.values, strict, public: publicAccessFor(stated.values.public, stored) } };
-    if (stated.values.public === "custom" && stored?.settings.publicRead)
-      warnings.push(`the stated policy of the bucket ${name} ends its public reading. To keep that, state public = "read"`);
-    const policy = await policyOf(name, entry.values.policy, usersAfter, context, place);
-    const isStale = (policy?.newestUserMs ?? 0) > (stored?.policy?.newestUserMs ?? 0);
-    // A new bucket may inherit these from one that `qdfs rm -r` has deleted.
-    const inherits = stored === undefined && (await new Buckets(client, runtime).readSettings(name)) !== undefined;
-    const found = differenceOf(entry, inherits ? ["keep", "versions", "object-lock", "policy"] : isStale ? ["policy"] : []);
-    for (const { values } of ofKind(
-      found.map((one) => one.entry),
-      "buckets",
-    )) {
-      if (values.policy && stored?.settings.publicAccessBlock?.blockPublicPolicy && policy?.statements.some(isPublic))
-        throw place.at("policy").mistake("the public access block of the bucket forbids a public policy", "WRONG_STATE");
-      if (values.policy && policy) warnings.push(...policyWarnings(`the policy of the bucket ${name}`, policy));
-      if (values.quota === 0) warnings.push(`with a quota of 0, the bucket ${name} cannot grow. For no quota, write "off"`);
-      const lost = await checkBucket(target, name, values, stored?.settings, place).catch((error: unknown) => {
-        throw place.located(error);
-      });
-      for (const [field, loss] of lost)
-        losses.push(place.at(field).mistake(`${loss}, so it needs \`qdfs provision FILE --yes\``, "WRONG_STATE"));
-    }
-    ofBuckets.push(...found);
-  }
-
-  const changed = ofKind(
-    ofBuckets.map(({ entry }) => entry),
-    "buckets",
-  );
-  const apply = async (progress: Progress, author?: PolicyAuthor): Promise<void> => {
-    const current = ofUsers.length === 0 ? users : (await administration.change(change)).after;
-    for (const { entry } of ofUsers) progress.stored(entry);
-    if (changed.length === 0) return;
-    if (ofUsers.length > 0) await progress.save();
-    const { slowestMs } = await client.clocks();
-    await forEachConcurrently(changed, BUCKETS_IN_FLIGHT, async (entry) => {
-      const { name, values } = entry;
-      await storeRestrictions(target, name, values, { exists: buckets.has(name), slowestMs });
-      progress.stored(withFields(entry, (field, value) => field !== "policy" && !(field === "public" && value === "read")));
-      if (author !== undefined && values.policy !== undefined) {
-        const policy = await policyOf(name, values.policy, current, context, root.at("buckets", name));
-        const policies = new Policies(author.client, runtime, new Buckets(author.client, runtime));
-        // With this base, the setting `public` stays as it is.
-        await policies.replace(name, policy, author.caller, undefined, { publicRead: false, check: () => {} });
-        progress.stored(withFields(entry, (field) => field === "policy"));
-      }
-      if (values.public === "read") await new Buckets(client, runtime).setPublicRead(name, true, by);
-      progress.stored(entry);
-    });
-    await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
-  };
-  const needsAuthor = changed.some(({ values }) => values.policy !== undefined);
-  return {
-    differences: [...ofUsers, ...ofBuckets],
-    losses,
-    warnings,
-    leftOut,
-    apply: (progress) => (needsAuthor ? withPolicyAuthor(target, (author) => apply(progress, author)) : apply(progress)),
-  };
+  return { due, leftOut: [...leftOut], warnings };
 }
 
-/** A stated `custom` only ends public reading, and leaves the public ACLs. */
-function publicAccessFor(
-  stated: BucketValues["public"] | undefined,
-  stored: StoredBucket | undefined,
-): BucketValues["public"] | undefined {
-  if (stated !== "custom") return stated;
-  if (!stored?.settings.publicRead) return undefined;
-  return stored.settings.publicGrants ? "custom" : "none";
+function patternWarnings({ kind, name, values }: Entry): readonly string[] {
+  if (kind !== "users" && kind !== "groups") return [];
+  return [...(values.read ?? []), ...(values.write ?? [])]
+    .filter((grant) => /[*?]|\$\{/.test(grant))
+    .map((grant) => `the grant ${JSON.stringify(grant)} of ${name} means a folder of exactly that name. Patterns need a policy`);
 }
 
-/** An interrupted run may have left an empty directory without settings. */
-async function isBlank({ client, runtime }: Target, name: string): Promise<boolean> {
-  const buckets = new Buckets(client, runtime);
-  return (await buckets.readSettings(name)) === undefined && !(await buckets.hasVersions([], `/${name}/`, `/${name}/`));
-}
-
-async function policyOf(
-  bucket: string,
-  document: PolicyValue | undefined,
-  users: Users,
-  { isS3Key }: ChangeContext,
-  place: Place,
-): Promise<SentPolicy | undefined> {
-  if (!document) return undefined;
-  const known = { hasKeyNamed: isS3Key, requireCurrentKeys: async () => {}, users: async () => users };
-  return await checkedPolicy(JSON.stringify(document), bucket, known).catch((error: unknown) => {
-    throw place.at("policy").located(error);
-  });
+function publicReadWarnings({ buckets }: StoreState, due: readonly Entry[]): readonly string[] {
+  return ofKind(due, "buckets")
+    .filter(({ name, values }) => values.public === "custom" && buckets.get(name)?.settings.publicRead)
+    .map(({ name }) => `the stated policy of the bucket ${name} ends its public reading. To keep that, state public = "read"`);
 }

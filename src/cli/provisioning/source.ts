@@ -1,18 +1,22 @@
 /** Reads a provisioning file as TOML or JSON, and names the lines of its mistakes. */
-import { dirname } from "node:path";
+
+import { dirname, resolve } from "node:path";
 import { ExpectedError, QdfsError } from "../../core/base/errors.ts";
 import { jsonMistakeIn, keyOffsetsIn } from "../../core/base/json-mistake.ts";
 import { decodeText } from "../../core/base/saved-file.ts";
 import { isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
 import { type Environment, readSmallFile, STDIN } from "../../host/local/small-file.ts";
+import { formatKey } from "../../host/provisioning/outline.ts";
 import { DEPTH_MAX, parseTomlFile, TOO_DEEP, type TomlFile } from "../config/toml-file.ts";
 
 const SIZE_BYTES_MAX = 4 * 1024 * 1024;
-const TEXT_VARIABLE = "QDFS_PROVISION_TEXT";
+export const TEXT_VARIABLE = "QDFS_PROVISION_TEXT";
 
 export interface Source extends TomlFile {
   /** The name of the file or of the variable. */
   readonly name: string;
+  /** The absolute path. Undefined: the text comes from a variable or a pipe. */
+  readonly path?: string;
   /** Relative paths in the file begin here. */
   readonly directory: string;
 }
@@ -24,7 +28,8 @@ export function readSource(file: string | undefined, env: Environment): Source {
   // The message must not quote the value, which may hold secrets.
   if (/^\s*[[{#].*[=:]/s.test(file) || file.includes("\n"))
     throw new QdfsError("BAD_USAGE", `this is not the name of a provisioning file. Its text belongs in ${TEXT_VARIABLE}`);
-  return parseSource(readSmallFile(file, SIZE_BYTES_MAX), file, dirname(file));
+  const source = parseSource(readSmallFile(file, SIZE_BYTES_MAX), file, dirname(file));
+  return /^\/(dev\/(stdin|fd\/)|proc\/)/.test(file) ? source : { ...source, path: resolve(file) };
 }
 
 /** @throws QdfsError BAD_USAGE */
@@ -120,9 +125,4 @@ export class Place {
     if (error.details.origin !== undefined || error.retry !== "never") return error;
     return this.mistake(error.message, error.code === "NOT_FOUND" ? "BAD_USAGE" : error.code);
   }
-}
-
-/** A key as TOML needs it. */
-export function formatKey(key: string): string {
-  return /^[\w-]+$/.test(key) ? key : JSON.stringify(key);
 }

@@ -199,4 +199,6 @@ export interface ProvisionProblem {
 export interface ProvisionDrift {
   readonly file: string;
   readonly differences: readonly string[];
+  /** The rights and rules that a file has dropped and that are still in force, each with the line that ends it. */
+  readonly dropped: readonly string[];
 }

@@ -1,7 +1,7 @@
 /** The findings about the provisioning file. */
 import { formatMany } from "../base/units.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
-import type { Observations } from "./observations.ts";
+import type { Observations, ProvisionDrift } from "./observations.ts";
 
 export function provisionFindings({ provisionProblems = [], provisionDrift }: Observations): readonly DoctorFinding[] {
   const failures = provisionProblems.map(({ server, problem }) =>
@@ -10,9 +10,21 @@ export function provisionFindings({ provisionProblems = [], provisionDrift }: Ob
       fix: ["qdfs provision FILE   # after you have corrected the file; a restart applies it, too"],
     }),
   );
-  if (!provisionDrift?.differences.length) return failures;
-  const { file, differences } = provisionDrift;
+  return provisionDrift ? [...failures, ...droppedFindings(provisionDrift), ...driftFindings(provisionDrift)] : failures;
+}
+
+function droppedFindings({ dropped }: ProvisionDrift): readonly DoctorFinding[] {
+  if (dropped.length === 0) return [];
+  const what = "rights or rules that a provisioning file no longer states are still in force";
+  const fix = [
+    "qdfs provision FILE --if-changed   # after you have added the line that ends each, or stated it again to keep it",
+  ];
+  return [finding("provision-dropped", "note", what, { examples: dropped, fix })];
+}
+
+function driftFindings({ file, differences }: ProvisionDrift): readonly DoctorFinding[] {
+  if (differences.length === 0) return [];
   const what = `the store differs from ${file} in ${formatMany(differences.length, "place")}. A restart leaves that as it is`;
   const fix = ["qdfs provision FILE --dry-run   # shows the differences; without the flag, the file is applied again"];
-  return [...failures, finding("provision-differs", "note", what, { examples: differences, fix })];
+  return [finding("provision-differs", "note", what, { examples: differences, fix })];
 }

@@ -1,7 +1,7 @@
 /**
  * What the cluster remembers of provisioning files (docs/guides/provisioning.md), so that a restart undoes nothing. It holds
  * salted digests, never values. Each field has a *history*: the values that files have given it, oldest first. Each server has
- * a place in that history, at the value that it declared last. A file that leaves a field out changes nothing about it.
+ * a place in that history, at the value that it declared last. Leaving a field out changes its history only by pruning.
  *
  * A start skips a value that is at the server's place or after it. So it neither repeats its own declarations nor undoes newer
  * ones, but an edit that returns a field to an earlier value is applied.
@@ -89,6 +89,16 @@ export function standingOf(record: ProvisionRecord, claim: Claim, server?: strin
   return index === history.length - 1 ? "latest" : "replaced";
 }
 
+/** Where the server is in the history of the claim's field. Undefined: the field has no history. */
+export function placeOf(record: ProvisionRecord, { field }: Claim, server: string): "latest" | "earlier" | "unknown" | undefined {
+  const history = record.fields[field] ?? [];
+  if (history.length === 0) return undefined;
+  const own = record.servers.findIndex(({ name }) => name === server);
+  const index = history.findIndex(([, servers]) => servers.includes(own));
+  if (index === -1) return "unknown";
+  return index === history.length - 1 ? "latest" : "earlier";
+}
+
 /** Adds the applied values to their histories, and moves the server to its values. Returns `before` if that changes nothing. */
 export function withClaims(
   before: ProvisionRecord,
@@ -120,6 +130,12 @@ function withServer(record: ProvisionRecord, name: string): ProvisionRecord {
   const { servers } = record;
   if (servers.length >= SERVERS_MAX || servers.some((server) => server.name === name)) return record;
   return { ...record, servers: [...servers, { name }] };
+}
+
+/** Notes where a server reads its file. */
+export function withOrigin(before: ProvisionRecord, name: string, origin: string | undefined): ProvisionRecord {
+  const record = withServer(before, name);
+  return { ...record, servers: record.servers.map((server) => (server.name === name ? { ...server, origin } : server)) };
 }
 
 /** Sets or clears the problem of a server. Returns `before` if that changes nothing. */

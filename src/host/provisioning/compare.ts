@@ -6,19 +6,19 @@ import type { Runtime } from "../../core/ports.ts";
 import { claimOf, provisionRegister, RECORD_TIMEOUT_MS, standingOf } from "../../frontends/buckets/provision-record.ts";
 import { undeclarableSettings } from "../../frontends/buckets/setting-traits.ts";
 import { readSnapshot } from "../../frontends/iam/users/account.ts";
-import { readUsers } from "../../frontends/iam/users/administration.ts";
 import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
 import type { Users } from "../../frontends/iam/users/model.ts";
-import { type Entry, fieldsOf, indexOf, isDefault, withFields } from "./entries.ts";
-import { readBuckets, userEntries } from "./stored-entries.ts";
+import { effectsIn, howToEnd } from "./dropped.ts";
+import { type Entry, fieldsOf, isDefault, withFields } from "./entries.ts";
+import { namesIn, shownPath } from "./outline.ts";
+import { readBuckets, readStore, userEntries } from "./stored-entries.ts";
 
 /** Where the store differs from the newest file. Undefined: there is none, or the client cannot find out. */
 export async function provisionDrift(client: Client, runtime: Runtime): Promise<ProvisionDrift | undefined> {
   try {
     const record = (await provisionRegister(client).read(RECORD_TIMEOUT_MS))?.value;
-    if (!record?.entries.length) return undefined;
-    const [buckets, users] = await Promise.all([readBuckets(client, runtime), readUsers(client, runtime)]);
-    const find = indexOf([...[...buckets.values()].map(({ entry }) => entry), ...userEntries(users)]);
+    if (!record?.entries.length && !record?.files?.some(({ dropped }) => dropped.length > 0)) return undefined;
+    const { find, entries, nowMs } = await readStore(client, runtime);
     const differences = record.entries.flatMap(([kind, name, fields]) => {
       const entry = find(kind, name);
       const values = entry === undefined ? new Map([["absent", true]]) : fieldsOf(entry);
@@ -30,7 +30,13 @@ export async function provisionDrift(client: Client, runtime: Runtime): Promise<
       if (entry === undefined) return [];
       return fields.filter(differs).map((field) => `${kind}.${name}.${field}`);
     });
-    return { file: record.file, differences };
+    const effectOf = effectsIn(entries, nowMs);
+    const dropped = (record.files ?? []).flatMap((file) =>
+      namesIn(file.dropped)
+        .filter((field) => effectOf(field) === "right")
+        .map((field) => `${shownPath(field)} of ${file.path}. ${howToEnd(field)}`),
+    );
+    return { file: record.file, differences, dropped };
   } catch (error) {
     if (!isExpected(error)) throw error;
     return undefined;

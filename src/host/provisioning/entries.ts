@@ -104,6 +104,10 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   return canonicalJson(a) === canonicalJson(b);
 }
 
+export function defaultOf(field: string): unknown {
+  return DEFAULTS.get(field);
+}
+
 /** Whether a new entry has this value by itself. */
 export function isDefault(field: string, value: unknown): boolean {
   return isSameValue(DEFAULTS.get(field), value);
@@ -116,6 +120,29 @@ export function fieldsOf({ values }: Entry): ReadonlyMap<string, unknown> {
 
 export function withFields<One extends Entry>(entry: One, isKept: (field: string, value: unknown) => boolean): One {
   return { ...entry, values: Object.fromEntries([...fieldsOf(entry)].filter(([field, value]) => isKept(field, value))) };
+}
+
+/** The fields of `entry` that differ from the stored ones, and the `forced` ones. Undefined: there are none. */
+export function changedFields<One extends Entry>(
+  entry: One,
+  before: Entry | undefined,
+  forced: readonly string[] = [],
+): One | undefined {
+  if (before === undefined && entry.values.absent) return undefined;
+  const old = before === undefined ? DEFAULTS : fieldsOf(before);
+  const changed = withFields(entry, (field, value) => !isSameValue(old.get(field), value) || forced.includes(field));
+  return fieldsOf(changed).size === 0 ? undefined : changed;
+}
+
+/** Joins the entries of one kind and name. A later value replaces an earlier one. */
+export function merged(...lists: readonly (readonly Entry[])[]): readonly Entry[] {
+  const all = new Map<string, Entry>();
+  for (const entry of lists.flat()) {
+    const key = `${entry.kind} ${entry.name}`;
+    const earlier = all.get(key);
+    all.set(key, earlier ? { ...entry, values: Object.fromEntries([...fieldsOf(earlier), ...fieldsOf(entry)]) } : entry);
+  }
+  return [...all.values()];
 }
 
 export function ofKind<Of extends Kind>(entries: readonly Entry[], kind: Of): readonly Extract<Entry, { kind: Of }>[] {

@@ -11,8 +11,9 @@ import type { FolderGrant } from "../../frontends/console/models/grant-model.ts"
 import { lapsedPolicies } from "../../frontends/iam/policy/authors.ts";
 import { formatPolicy, type Policy } from "../../frontends/iam/policy/parse.ts";
 import { Policies, type StoredPolicy, statementsInForce } from "../../frontends/iam/policy/policies.ts";
-import { type Group, isFromMinio, type User, type Users } from "../../frontends/iam/users/model.ts";
-import { type BucketValues, type Entry, grantOfPath, type HolderValues, type PolicyValue } from "./entries.ts";
+import { readUsers } from "../../frontends/iam/users/administration.ts";
+import { type Group, isFromMinio, NO_USERS, type User, type Users } from "../../frontends/iam/users/model.ts";
+import { type BucketValues, type Entry, grantOfPath, type HolderValues, indexOf, type PolicyValue } from "./entries.ts";
 
 const BUCKETS_IN_FLIGHT = 32;
 
@@ -20,6 +21,21 @@ export interface StoredBucket {
   readonly settings: Bucket;
   readonly policy: StoredPolicy | undefined;
   readonly entry: Entry<"buckets">;
+}
+
+export interface StoreState {
+  readonly buckets: ReadonlyMap<string, StoredBucket>;
+  readonly users: Users;
+  readonly entries: readonly Entry[];
+  readonly nowMs: number;
+  find(kind: string, name: string): Entry | undefined;
+}
+
+/** @throws BucketError ServiceUnavailable; QdfsError ACCESS_DENIED */
+export async function readStore(client: Client, runtime: Runtime, withUsers = true): Promise<StoreState> {
+  const [buckets, users] = await Promise.all([readBuckets(client, runtime), withUsers ? readUsers(client, runtime) : NO_USERS]);
+  const entries = [...[...buckets.values()].map(({ entry }) => entry), ...userEntries(users)];
+  return { buckets, users, entries, nowMs: client.timeMs(), find: indexOf(entries) };
 }
 
 /** All buckets, by name. @throws BucketError ServiceUnavailable */

@@ -1,0 +1,123 @@
+/** Compares one bucket of a provisioning file with the store, checks its changes, and makes them. */
+import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { isPublic } from "../../frontends/iam/policy/decide.ts";
+import { Policies, type SentPolicy } from "../../frontends/iam/policy/policies.ts";
+import { policyWarnings } from "../../frontends/iam/policy/warnings.ts";
+import type { ChangeContext } from "../../frontends/iam/users/changes.ts";
+import type { Users } from "../../frontends/iam/users/model.ts";
+import { checkedPolicy } from "../../frontends/s3/gateway/bucket-access.ts";
+import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
+import type { Administrator } from "../../frontends/s3/provision.ts";
+import { type BucketValues, changedFields, type Entry, type PolicyValue, withFields } from "../../host/provisioning/entries.ts";
+import type { StoredBucket } from "../../host/provisioning/stored-entries.ts";
+import { checkBucket, storeRestrictions } from "./bucket-changes.ts";
+import type { Place } from "./source.ts";
+
+/** What all buckets of a run have in common. */
+export interface BucketScope {
+  readonly target: Administrator;
+  readonly root: Place;
+  readonly buckets: ReadonlyMap<string, StoredBucket>;
+  /** The buckets that an interrupted run was to create. */
+  readonly begun: ReadonlySet<string>;
+  /** The users after the changes of this run. */
+  readonly users: Users;
+  readonly context: ChangeContext;
+}
+
+export interface BucketPlan {
+  /** It has only the fields that change. */
+  readonly entry: Entry<"buckets">;
+  readonly losses: readonly Error[];
+  readonly warnings: readonly string[];
+}
+
+/** Writes nothing. Undefined: the bucket is as stated. */
+export async function planBucket(scope: BucketScope, stated: Entry<"buckets">): Promise<BucketPlan | undefined> {
+  const { target, root, buckets, begun } = scope;
+  const { name } = stated;
+  const [place, stored] = [root.at("buckets", name), buckets.get(name)];
+  if (stored?.settings.copyOf !== undefined) throw place.mistake("a mirror fills this bucket, and sets it up", "WRONG_STATE");
+  const isNew = stored === undefined || (begun.has(name) && (await isBlank(target, name)));
+  const strict = stated.values.strict ?? (isNew || undefined);
+  const wanted = { ...stated, values: { ...stated.values, strict, public: publicAccessFor(stated.values.public, stored) } };
+  const policy = await policyOf(scope, name, stated.values.policy);
+  const entry = changedFields(wanted, stored?.entry, await forcedFields(scope, name, policy));
+  if (entry === undefined) return undefined;
+
+  const { values } = entry;
+  if (values.policy && stored?.settings.publicAccessBlock?.blockPublicPolicy && policy?.statements.some(isPublic))
+    throw place.at("policy").mistake("the public access block of the bucket forbids a public policy", "WRONG_STATE");
+  const warnings = values.policy && policy ? [...policyWarnings(`the policy of the bucket ${name}`, policy)] : [];
+  if (values.quota === 0) warnings.push(`with a quota of 0, the bucket ${name} cannot grow. For no quota, write "off"`);
+  const lost = await checkBucket(target, name, values, stored?.settings, place).catch((error: unknown) => {
+    throw place.located(error);
+  });
+  const losses = lost.map(([field, loss]) =>
+    place.at(field).mistake(`${loss}, so it needs \`qdfs provision FILE --yes\``, "WRONG_STATE"),
+  );
+  return { entry, losses, warnings };
+}
+
+/** The fields that must be stored even if they seem to have their values. */
+async function forcedFields(
+  { target, buckets }: BucketScope,
+  name: string,
+  policy: SentPolicy | undefined,
+): Promise<readonly string[]> {
+  const stored = buckets.get(name);
+  // A new bucket may inherit these from one that `qdfs rm -r` has deleted.
+  if (stored === undefined && (await new Buckets(target.client, target.runtime).readSettings(name)) !== undefined)
+    return ["keep", "versions", "object-lock", "policy"];
+  return (policy?.newestUserMs ?? 0) > (stored?.policy?.newestUserMs ?? 0) ? ["policy"] : [];
+}
+
+/** Stores the restrictions before the rights, and calls `stored` with the fields of each step. */
+export async function storeBucket(
+  scope: BucketScope & { readonly author: PolicyAuthor | undefined; readonly slowestMs: number },
+  entry: Entry<"buckets">,
+  stored: (entry: Entry) => void,
+): Promise<void> {
+  const { target, buckets, author, slowestMs } = scope;
+  const { client, runtime, by } = target;
+  const { name, values } = entry;
+  await storeRestrictions(target, name, values, { exists: buckets.has(name), slowestMs });
+  stored(withFields(entry, (field, value) => field !== "policy" && !(field === "public" && value === "read")));
+  if (author !== undefined && values.policy !== undefined) {
+    const policy = await policyOf(scope, name, values.policy);
+    const policies = new Policies(author.client, runtime, new Buckets(author.client, runtime));
+    // With this base, the setting `public` stays as it is.
+    await policies.replace(name, policy, author.caller, undefined, { publicRead: false, check: () => {} });
+    stored(withFields(entry, (field) => field === "policy"));
+  }
+  if (values.public === "read") await new Buckets(client, runtime).setPublicRead(name, true, by);
+  stored(entry);
+}
+
+/** A stated `custom` only ends public reading, and leaves the public ACLs. */
+function publicAccessFor(
+  stated: BucketValues["public"] | undefined,
+  stored: StoredBucket | undefined,
+): BucketValues["public"] | undefined {
+  if (stated !== "custom") return stated;
+  if (!stored?.settings.publicRead) return undefined;
+  return stored.settings.publicGrants ? "custom" : "none";
+}
+
+/** An interrupted run may have left an empty directory without settings. */
+async function isBlank({ client, runtime }: Administrator, name: string): Promise<boolean> {
+  const buckets = new Buckets(client, runtime);
+  return (await buckets.readSettings(name)) === undefined && !(await buckets.hasVersions([], `/${name}/`, `/${name}/`));
+}
+
+async function policyOf(
+  { users, context, root }: BucketScope,
+  bucket: string,
+  document: PolicyValue | undefined,
+): Promise<SentPolicy | undefined> {
+  if (!document) return undefined;
+  const known = { hasKeyNamed: context.isS3Key, requireCurrentKeys: async () => {}, users: async () => users };
+  return await checkedPolicy(JSON.stringify(document), bucket, known).catch((error: unknown) => {
+    throw root.at("buckets", bucket, "policy").located(error);
+  });
+}

@@ -1,0 +1,149 @@
+/** Decides what becomes of the fields that a provisioning file has dropped. Pruning deletes no data and widens no right. Pure. */
+import type { ProvisionRecord } from "../../frontends/buckets/provision-record.ts";
+import { parseUserPolicy } from "../../frontends/iam/policy/user-dialect.ts";
+import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
+import type { Users } from "../../frontends/iam/users/model.ts";
+import { effectsIn, howToEnd, isRight } from "../../host/provisioning/dropped.ts";
+import { defaultOf, type Entry, fieldsOf, indexOf, merged, NOUNS, ofKind } from "../../host/provisioning/entries.ts";
+import { type FieldName, shownPath } from "../../host/provisioning/outline.ts";
+import type { StoreState } from "../../host/provisioning/stored-entries.ts";
+import type { Declaration } from "./declaration.ts";
+import type { Succession } from "./succession.ts";
+
+type Marks = NonNullable<ProvisionRecord["disabled"]>;
+
+export interface Pruning {
+  /** The changes that end what was dropped, and that enable what is declared again. */
+  readonly entries: readonly Entry[];
+  /** The dropped rights and rules that the store has afterwards. */
+  readonly remaining: readonly FieldName[];
+  readonly warnings: readonly string[];
+  /** The record's `disabled`, once the changes have resulted in these users. */
+  marksFor(users: Users): Marks;
+}
+
+/** `values` end a right, or a part of it. `reason` says why something of it stays. */
+interface Verdict {
+  readonly values?: Readonly<Record<string, unknown>>;
+  readonly reason?: string;
+}
+
+/** `due` are the changes that the file itself makes in this run. */
+export function planPruning(
+  store: StoreState,
+  due: readonly Entry[],
+  declaration: Declaration,
+  succession: Succession,
+  marks: Marks = [],
+): Pruning {
+  const { withdrawn, abandoned } = succession;
+  const validMarks = marks.filter(([accessKey, stamp]) => stampOf(store.users, accessKey) === stamp);
+  const returning = returningKeys(store, succession, validMarks);
+  // Merging is only worth its time if something was dropped.
+  const declared = withdrawn.length + abandoned.length === 0 ? [] : withoutRemoved(merged(store.entries, due, returning.entries));
+  const judge = judgeFor(store, declared);
+  const effectBefore = effectsIn(declared, store.nowMs);
+  const verdicts = new Map(withdrawn.filter((one) => isRight(one) && effectBefore(one)).map((one) => [one, judge(one)]));
+  const endings = [...verdicts].flatMap(([{ kind, name }, { values }]) => (values ? ({ kind, name, values } as Entry) : []));
+
+  const effectOf = effectsIn(merged(declared, endings), store.nowMs);
+  const staying = withdrawn.filter((one) => (isRight(one) ? verdicts.get(one)?.reason : effectBefore(one)));
+  const lead = (field: FieldName): string => `${declaration.source.name} no longer states ${shownPath(field)}, which`;
+  const stays = (field: FieldName): string => {
+    const reason = verdicts.get(field)?.reason;
+    return `${lead(field)} stays${reason === undefined ? "" : `, because ${reason}`}. ${howToEnd(field)}`;
+  };
+  const isInForce = (field: FieldName): string =>
+    `${lead(field)} is still in force. ${howToEnd(field)}. To keep it without this note, state it again in any file`;
+  const disabled = endings.filter((entry) => fieldsOf(entry).has("enabled")).map(({ name }) => name);
+  return {
+    entries: [...endings, ...returning.entries],
+    remaining: [...staying, ...abandoned].filter((one) => effectOf(one) === "right" || effectOf(one) === "dormant"),
+    warnings: [
+      ...staying.map(stays),
+      ...abandoned.filter((one) => effectOf(one) === "right").map(isInForce),
+      ...returning.warnings,
+    ],
+    marksFor: (users) => [
+      ...validMarks.filter(([accessKey]) => !returning.accessKeys.has(accessKey)),
+      ...disabled.map((accessKey): Marks[number] => [accessKey, stampOf(users, accessKey) ?? ""]),
+    ],
+  };
+}
+
+/** The service accounts of a user are removed with it. */
+function withoutRemoved(entries: readonly Entry[]): readonly Entry[] {
+  const find = indexOf(entries);
+  return entries.filter(
+    ({ kind, values }) => !values.absent && !(kind === "service-accounts" && find("users", values.user ?? "")?.values.absent),
+  );
+}
+
+/** Identifies one period in which a key is disabled. A new secret ends the period, too. Undefined: it is not disabled. */
+function stampOf({ users, serviceAccounts }: Users, accessKey: string): string | undefined {
+  const [user, account] = [users.get(accessKey), serviceAccounts.get(accessKey)];
+  if (user?.isEnabled === false) return `${user.id}:${user.sessionEpoch}`;
+  return account?.isEnabled === false ? String(account.updatedAtMs) : undefined;
+}
+
+/** Enables the users and service accounts that the file declares again, if it is pruning that has disabled them. */
+function returningKeys(
+  { users, find }: StoreState,
+  { stated, isOlder }: Succession,
+  validMarks: Marks,
+): Pick<Pruning, "entries" | "warnings"> & { readonly accessKeys: ReadonlySet<string> } {
+  const marked = new Set(validMarks.map(([accessKey]) => accessKey));
+  const keys = stated.filter(
+    ({ name, standing }) => !isOlder && name.field === "absent" && isRight(name) && standing !== "replaced",
+  );
+  const disabled = keys.filter(({ entry: { kind, name } }) => find(kind, name) && stampOf(users, name) !== undefined);
+  const wanted = disabled.filter(({ entry }) => !entry.values.absent && fieldsOf(entry).get("enabled") !== false);
+  const enabledByFile = new Set(
+    stated.flatMap((one) => (one.name.field === "enabled" && one.standing === "new" ? one.entry : [])),
+  );
+  return {
+    accessKeys: new Set(disabled.map(({ entry }) => entry.name)),
+    entries: wanted.flatMap(({ entry }) => (marked.has(entry.name) ? ({ ...entry, values: { enabled: true } } as Entry) : [])),
+    warnings: wanted
+      .filter(({ entry, isPruned }) => isPruned && !marked.has(entry.name) && !enabledByFile.has(entry))
+      .map(
+        ({ entry: { kind, name } }) =>
+          `the ${NOUNS[kind]} ${name} stays disabled, because somebody else has disabled or changed it. To enable it, state \`enabled = true\` and run \`qdfs provision FILE\``,
+      ),
+  };
+}
+
+/** Returns the function that judges a dropped right. `entries` are those of the store with the file's own changes. */
+function judgeFor({ buckets }: StoreState, entries: readonly Entry[]): (right: FieldName) => Verdict {
+  const find = indexOf(entries);
+  const denying = new Set(ofKind(entries, "policies").flatMap(({ name, values }) => (hasDeny(values.policy) ? name : [])));
+  const ofBucket = ({ name, field }: FieldName): Verdict => {
+    const bucket = buckets.get(name);
+    if (bucket?.settings.copyOf !== undefined) return {};
+    if (field === "policy" && bucket?.policy?.denies.length) return { reason: "it has a Deny. What it allows stays, too" };
+    if (field !== "public") return { values: { [field]: defaultOf(field) } };
+    // What a policy or an ACL grants to everybody does not come from this field.
+    return { values: { public: bucket?.settings.publicGrants ? "custom" : "none" } };
+  };
+  return (right) => {
+    const entry = find(right.kind, right.name);
+    if (entry?.kind === "users" || entry?.kind === "groups") return judgeHolder(entry, right.field, denying);
+    if (entry?.kind === "service-accounts") return entry.values.enabled ? { values: { enabled: false } } : {};
+    return ofBucket(right);
+  };
+}
+
+function judgeHolder({ kind, name, values }: Entry<"users" | "groups">, field: string, denying: ReadonlySet<string>): Verdict {
+  if (kind === "users" && name === ROOT_USER) return { reason: "all service accounts of the root key depend on it" };
+  if (field === "absent") return values.enabled ? { values: { enabled: false } } : {};
+  const policies = values.policies?.filter((policy) => denying.has(policy)) ?? [];
+  const denial = policies.length === 0 ? undefined : `of the Deny in ${policies.join(", ")}`;
+  if (field === "policies" && denial) return { values: { policies }, reason: `${denial}. Policies without a Deny are detached` };
+  if (field === "members" && denial) return { reason: denial };
+  if (field === "members" && !values.enabled) return { reason: "the disabled group locks its members out" };
+  return { values: { [field]: [] } };
+}
+
+function hasDeny(document: object | null | undefined): boolean {
+  return !!document && parseUserPolicy(JSON.stringify(document)).statements.some(({ effect }) => effect === "Deny");
+}

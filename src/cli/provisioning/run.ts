@@ -1,0 +1,107 @@
+/** One attempt to apply a provisioning file: what it has to say about the file's age, and how it changes the record. Pure. */
+import {
+  type Claim,
+  claimOf,
+  type ProvisionRecord,
+  withClaims,
+  withOrigin,
+  withProblem,
+} from "../../frontends/buckets/provision-record.ts";
+import { isRight } from "../../host/provisioning/dropped.ts";
+import { isSameValue } from "../../host/provisioning/entries.ts";
+import { type FieldName, namesIn, outlineOf } from "../../host/provisioning/outline.ts";
+import type { Declaration } from "./declaration.ts";
+import { Place } from "./source.ts";
+import { type Field, prunedClaim, someFields } from "./stated-fields.ts";
+import { filesAfter, type Succession } from "./succession.ts";
+
+export interface Run extends Succession {
+  /** The record as the run has found it. */
+  readonly record: ProvisionRecord;
+  readonly declaration: Declaration;
+  /** See ApplyOptions. */
+  readonly server: string | undefined;
+  /** The name of the host on which the file was read. */
+  readonly host: string;
+}
+
+/** Whether the record alone shows that a start has nothing to change and nothing to note. */
+export function isIdle({ server, stated, withdrawn, abandoned, record }: Run): boolean {
+  const disabled = new Set(record.disabled?.map(([accessKey]) => accessKey));
+  const isDue = ({ standing, entry }: Field): boolean => standing === "new" || disabled.has(entry.name);
+  return server !== undefined && withdrawn.length + abandoned.length === 0 && !stated.some(isDue);
+}
+
+export function skippedWarnings({ stated, isOlder, declaration: { source, prunes } }: Run): readonly string[] {
+  const skipped = stated.filter(({ standing }) => standing === "replaced").map(({ name }) => name);
+  return [
+    ...(skipped.length > 0 ? [`is not applied to ${someFields(skipped)}, which another file has changed since`] : []),
+    ...(isOlder && prunes ? ["prunes nothing, because a newer version has been applied"] : []),
+  ].map((what) => `${source.name} ${what}. \`qdfs provision FILE\` applies it`);
+}
+
+/** The refusal of a main file that may be meant for another store. */
+export function unrelatedFile({ unrelated, declaration }: Run): Error | undefined {
+  if (unrelated === undefined) return undefined;
+  const entries = someFields(namesIn(unrelated).filter(({ field }) => field === "absent"));
+  const why = `this file shares no entry with the last one that had prune, and would prune ${entries}`;
+  return new Place(declaration.source).at("prune").mistake(`${why}, so it needs \`qdfs provision FILE --yes\``, "WRONG_STATE");
+}
+
+/** Stored before the first change, so that the next file can drop what an interrupted run has created. */
+export function afterBeginning(run: Run): ProvisionRecord {
+  return { ...withVersion(run.record, run), ...filesAfter(run.record, run.declaration, run) };
+}
+
+/** Adds the stated and the pruned fields that are in the store to their histories. */
+export function afterProgress(current: ProvisionRecord, run: Run, isStored: (field: FieldName) => boolean): ProvisionRecord {
+  const pruned = run.withdrawn.filter((field) => isRight(field) && isStored(field));
+  const marks = pruned.map((field) => ({ ...prunedClaim(current, field), isApplied: true }));
+  const claims = run.stated.filter(({ name }) => isStored(name)).map((one) => ({ ...one, isApplied: one.standing === "new" }));
+  const after = withClaims(withClaims(current, undefined, marks), run.server, claims);
+  // A server's variables may still hold a secret that the command has replaced.
+  const shared = claims.filter(({ name }) => name.field !== "secret-key");
+  return withReadersAt(after, run, shared);
+}
+
+/** `remaining`: see `filesAfter`. Returns `current` itself if the run changes nothing in it. */
+export function afterSuccess(
+  current: ProvisionRecord,
+  run: Run,
+  isStored: (field: FieldName) => boolean,
+  remaining: readonly FieldName[],
+): ProvisionRecord {
+  const { server, declaration } = run;
+  // After the command, a server that still cannot apply its file says so again at its next start.
+  const solved = server === undefined ? current.servers.map(({ name }) => name) : [server];
+  const applied = afterProgress(withVersion(current, run), run, isStored);
+  const entries = outlineOf(run.stated.map(({ name }) => name).filter(isStored));
+  const has = (wanted: Field["standing"]): boolean => run.stated.some(({ standing }) => standing === wanted);
+  const isOlder = (run.isOlder || (has("replaced") && run.withdrawn.length === 0)) && !has("new");
+  const isSame = current.file !== "" && isSameValue(current.entries, entries);
+  const after = {
+    ...solved.reduce((all, name) => withProblem(all, name, undefined), applied),
+    ...filesAfter(run.record, declaration, run, remaining),
+    ...(!isOlder && !isSame && { file: declaration.source.name, entries }),
+  };
+  return isSameValue(after, current) ? current : after;
+}
+
+function withVersion(current: ProvisionRecord, run: Run): ProvisionRecord {
+  const { server, versions, isOlder } = run;
+  const claims = versions.map((version) => ({ ...version, isApplied: !isOlder }));
+  const record = server === undefined ? current : withOrigin(current, server, originOf(run));
+  return withReadersAt(withClaims(record, server, claims), run, claims);
+}
+
+/** The servers that read this very file have these values now. So their next start takes a return to earlier ones for an edit. */
+function withReadersAt(current: ProvisionRecord, run: Run, claims: readonly Claim[]): ProvisionRecord {
+  const own = originOf(run);
+  const readers = current.servers.filter(({ name, origin }) => own !== undefined && origin === own && name !== run.server);
+  const seen = claims.map(({ field, value }) => ({ field, value, isApplied: false }));
+  return readers.reduce((record, { name }) => withClaims(record, name, seen), current);
+}
+
+function originOf({ record, host, declaration: { source } }: Run): string | undefined {
+  return source.path && claimOf(record, "files", source.path, "host", host).value;
+}

@@ -1,0 +1,160 @@
+/**
+ * Compares a provisioning file with its predecessor in the record: whether it is an older version, and what it has dropped.
+ * The versions of a file have a history like the values of a field (provision-record.ts). Pure.
+ */
+import { basename } from "node:path";
+import {
+  type Claim,
+  claimOf,
+  type Outline,
+  type ProvisionRecord,
+  placeOf,
+  standingOf,
+} from "../../frontends/buckets/provision-record.ts";
+import { defaultOf, isSameValue } from "../../host/provisioning/entries.ts";
+import { among, type FieldName, namesIn, namesOf, outlineOf } from "../../host/provisioning/outline.ts";
+import type { Declaration } from "./declaration.ts";
+import { TEXT_VARIABLE } from "./source.ts";
+import { type Field, statedFields } from "./stated-fields.ts";
+
+/** How many entries of other files are remembered. */
+const ENTRIES_MAX = 20_000;
+
+type KnownFile = NonNullable<ProvisionRecord["files"]>[number];
+
+export interface Succession {
+  readonly stated: readonly Field[];
+  /** The digests of this version, under the file's name and, with `prune`, as the main file. */
+  readonly versions: readonly Claim[];
+  /** Whether a newer version has been applied. Such a file neither drops nor adopts anything. */
+  readonly isOlder: boolean;
+  /** The main file that this one would replace, if the two share no entry. */
+  readonly unrelated: Outline | undefined;
+  readonly predecessor: KnownFile | undefined;
+  /** The dropped fields that are to be pruned. */
+  readonly withdrawn: readonly FieldName[];
+  /** The other dropped fields. */
+  readonly abandoned: readonly FieldName[];
+}
+
+export function successionOf(record: ProvisionRecord, declaration: Declaration, server: string | undefined): Succession {
+  const { prunes } = declaration;
+  const { isEdited, ...age } = ageOf(record, declaration, server);
+  if (age.isOlder) return { ...age, unrelated: undefined, predecessor: undefined, withdrawn: [], abandoned: [] };
+  const isStated = among(age.stated.map(({ name }) => name));
+  const isRelated = (outline: Outline): boolean => outline.some(([kind, name]) => isStated({ kind, name, field: "absent" }));
+  const isRemoved = among(declaration.entries.filter(({ values }) => values.absent).flatMap(namesOf));
+  const isOfFlag = ({ name, field }: FieldName): boolean => field === "public" && declaration.publicByFlag.has(name);
+  const isDropped = (field: FieldName): boolean =>
+    !isStated(field) && !isOfFlag(field) && !isRemoved({ ...field, field: "absent" }) && !declaredNothing(record, field);
+
+  const main = prunes ? record.main : undefined;
+  // A mere restart must not take away what somebody has added to a kept field since.
+  const withdrawn = namesIn(main?.adopted, isEdited ? main?.kept : []).filter(isDropped);
+  const isWithdrawn = among(withdrawn);
+  const predecessor = predecessorIn(record.files ?? [], declaration, isRelated);
+  const unlisted = predecessorIn(unlistedFiles(record), declaration, isRelated);
+  const earlier = namesIn(predecessor?.dropped, predecessor?.stated, unlisted?.stated, main?.kept);
+  return {
+    ...age,
+    unrelated: main && withdrawn.length > 0 && main.adopted.length > 0 && !isRelated(main.adopted) ? main.adopted : undefined,
+    predecessor,
+    withdrawn,
+    abandoned: earlier.filter((field) => isDropped(field) && !isWithdrawn(field)),
+  };
+}
+
+function ageOf(
+  record: ProvisionRecord,
+  { source, entries, prunes }: Declaration,
+  server: string | undefined,
+): Pick<Succession, "stated" | "versions" | "isOlder"> & { readonly isEdited: boolean } {
+  // A new secret does not make an old file a new one.
+  const content = Object.fromEntries(
+    entries.map(({ kind, name, values }) => [`${kind} ${name}`, { ...values, "secret-key": "" }]),
+  );
+  const named = claimOf(record, "files", basename(source.name), "version", [prunes, content]);
+  const main = claimOf(record, "files", "", "main", content);
+  const versions = prunes ? [named, main] : [named];
+  const fields = statedFields(record, entries, server);
+  if (server === undefined) return { stated: fields, versions, isOlder: false, isEdited: true };
+
+  const own = prunes ? main : named;
+  const standings = versions.map((version) => standingOf(record, version, server));
+  const has = (wanted: Field["standing"]): boolean => fields.some(({ standing, isPruned }) => standing === wanted && !isPruned);
+  // If both the version and the server are unknown, only the values tell the age.
+  const looksOlder = placeOf(record, own, server) === "unknown" && has("replaced") && !has("new");
+  const isOlder = standings.at(-1) === "new" ? looksOlder : standings.includes("replaced");
+  const isEdited = standings.includes("new");
+  // A file without `prune` may date from before the pruning, unless its server has had the present main file.
+  const declaresAgain = !isOlder && (prunes || (isEdited && placeOf(record, main, server) === "latest"));
+  const stated = fields.map((field): Field => (field.isPruned && declaresAgain ? { ...field, standing: "new" } : field));
+  return { stated, versions, isOlder, isEdited };
+}
+
+/** Dropping a line such as `cors = "off"` or `absent = true` withdraws nothing, whatever others have stored since. */
+function declaredNothing(record: ProvisionRecord, { kind, name, field }: FieldName): boolean {
+  const was = (value: unknown): boolean => standingOf(record, claimOf(record, kind, name, field, value)) === "latest";
+  if (field === "absent") return was(true);
+  return was(defaultOf(field)) || (field === "public" && was("custom"));
+}
+
+function pathOfFile({ source }: Declaration): string {
+  return source.path ?? source.name;
+}
+
+/** Files of one name in different directories, and texts from a pipe, are versions of one file only if they share an entry. */
+function predecessorIn(
+  files: readonly KnownFile[],
+  declaration: Declaration,
+  isRelated: (outline: Outline) => boolean,
+): KnownFile | undefined {
+  const { path, name } = declaration.source;
+  const namesakes = files.filter((file) => basename(file.path) === basename(name));
+  const isPiped = path === undefined && name !== TEXT_VARIABLE;
+  const same = isPiped ? undefined : namesakes.find((file) => file.path === path || file.path === name);
+  return same ?? namesakes.findLast(({ stated }) => isRelated(stated));
+}
+
+/** The last file, if release 0.6.0 has applied it. That release does not update `files`. */
+function unlistedFiles({ file, entries, files = [] }: ProvisionRecord): readonly KnownFile[] {
+  const isListed = files.some(({ stated }) => stated.length === entries.length && isSameValue(stated, entries));
+  return isListed ? [] : [{ path: file, stated: entries, dropped: [] }];
+}
+
+/**
+ * The record's `files` and `main` after a run. `remaining` are the dropped rights that the store still has. Without them, the
+ * run has only begun: the new fields are adopted, and no dropped one is forgotten.
+ */
+export function filesAfter(
+  record: ProvisionRecord,
+  declaration: Declaration,
+  { stated, isOlder, predecessor, withdrawn, abandoned }: Succession,
+  remaining?: readonly FieldName[],
+): Pick<ProvisionRecord, "files" | "main"> {
+  if (isOlder) return {};
+  const names = stated.map(({ name }) => name);
+  const isStated = among(names);
+  const unstated = (outline: Outline): Outline => outlineOf(namesIn(outline).filter((field) => !isStated(field)));
+  const dropped = outlineOf(remaining ?? [...withdrawn, ...abandoned]);
+  const own = { ...predecessor, path: pathOfFile(declaration), stated: outlineOf(names), dropped };
+  const known = (record.files ?? []).map((file) => (file === predecessor ? own : { ...file, dropped: unstated(file.dropped) }));
+  const files = newestOf(predecessor === undefined && names.length + dropped.length > 0 ? [...known, own] : known, own);
+
+  const { main } = record;
+  const kept = unstated(main?.kept ?? []);
+  if (!declaration.prunes) return { files, ...(main && { main: { ...main, kept } }) };
+  if (remaining === undefined) return { files, main: { ...main, adopted: outlineOf([...names, ...withdrawn]), kept } };
+  const wasAdopted = among([...withdrawn, ...namesIn(kept)]);
+  return { files, main: { ...main, adopted: own.stated, kept: outlineOf(remaining.filter(wasAdopted)) } };
+}
+
+function newestOf(files: readonly KnownFile[], own: KnownFile): KnownFile[] {
+  let room = ENTRIES_MAX;
+  const fits = (file: KnownFile): boolean => {
+    if (file === own) return true;
+    room -= 1 + file.stated.length + file.dropped.length;
+    return room >= 0;
+  };
+  return files.toReversed().filter(fits).reverse();
+}

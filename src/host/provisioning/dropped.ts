@@ -1,0 +1,68 @@
+/** What a field still does in the store after its file has dropped it, and which line ends that. Pure. */
+import { shellCommand } from "../../core/base/shell.ts";
+import { type Entry, fieldsOf, indexOf, isDefault } from "./entries.ts";
+import { type FieldName, formatKey } from "./outline.ts";
+
+const GRANTS = ["read", "write", "policies"];
+/** The rights and rules of each kind of entry. Pruning ends only these. */
+const RIGHTS: Readonly<Record<string, readonly string[]>> = {
+  buckets: ["public", "policy", "lifecycle", "cors", "notifications"],
+  users: ["absent", ...GRANTS],
+  groups: ["members", ...GRANTS],
+  "service-accounts": ["absent"],
+};
+/** The value that removes a field's effect, unless it is "off". */
+const ENDINGS: Readonly<Record<string, string>> = {
+  absent: "true",
+  public: '"none"',
+  "public-acls": '"honor"',
+  trash: '"on"',
+  enabled: "true",
+  expires: '"never"',
+  read: "[]",
+  write: "[]",
+  policies: "[]",
+  members: "[]",
+};
+/** These only describe their entry. */
+const DESCRIPTIVE = ["secret-key", "from-minio", "user", "name", "description"];
+
+export function isRight({ kind, field }: FieldName): boolean {
+  return RIGHTS[kind]?.includes(field) ?? false;
+}
+
+/** `right`: a right or a rule is in force. `dormant`: a disabled user has the right. `setting`: anything else that has an effect. */
+export type Effect = "right" | "dormant" | "setting";
+
+/** Returns a function that tells what a field does in a store with these entries. Undefined: it does nothing. */
+export function effectsIn(stored: readonly Entry[], nowMs: number): (field: FieldName) => Effect | undefined {
+  const find = indexOf(stored);
+  const attached = new Set(stored.flatMap(({ values }) => ("policies" in values ? (values.policies ?? []) : [])));
+  return (dropped) => {
+    const { kind, name, field } = dropped;
+    const entry = find(kind, name);
+    if (entry === undefined || !isSet(entry, field)) return undefined;
+    if (kind === "policies" && attached.has(name)) return "right";
+    if (!isRight(dropped)) return "setting";
+    return isShutOut(entry, nowMs) ? "dormant" : "right";
+  };
+}
+
+function isSet(entry: Entry, field: string): boolean {
+  if (field === "absent") return true;
+  if (entry.kind === "policies" || DESCRIPTIVE.includes(field)) return false;
+  const value = fieldsOf(entry).get(field);
+  return field === "public" ? value === "read" : value !== undefined && !isDefault(field, value);
+}
+
+function isShutOut({ kind, values }: Entry, nowMs: number): boolean {
+  if (kind === "users") return !values.enabled;
+  return kind === "service-accounts" && (!values.enabled || (values.expires || Number.POSITIVE_INFINITY) <= nowMs);
+}
+
+/** A sentence without its full stop. */
+export function howToEnd({ kind, name, field }: FieldName): string {
+  if (field === "object-lock") return "Object lock cannot be turned off";
+  if (kind === "buckets" && field === "absent") return `To remove it, run \`${shellCommand`qdfs bucket rm ${name}`}\``;
+  return `To end it, write \`${field} = ${ENDINGS[field] ?? '"off"'}\` under [${kind}.${formatKey(name)}]`;
+}
