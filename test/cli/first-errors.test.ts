@@ -61,6 +61,18 @@ test.each([
   ["bench --quorum=2", "Give it to `qdfs supernode`"],
   ["datanode --quorum 2", "Give it to `qdfs supernode`"],
   ["datanode 5003", "datanode takes the port as a flag: --port 5003"],
+  ["datanode 127.0.0.1:1", "as a flag: --supernode 127.0.0.1:1"],
+  ["supernode n=3,w=2,r=2", "supernode takes the quorum as a flag"],
+  ["supernode --replicas 5", "--quorum majority,n=5"],
+  ["up --replication-factor=2", "--quorum majority,n=2"],
+  ["up --write-quorum 2", "--quorum n=3,w=2,r=2"],
+  ["put --replicas 2 a /a", "`qdfs quorum set majority,n=2`"],
+  ["bench balanced", "bench takes the workload as a flag: --mix balanced"],
+  ["bench put", "--only put"],
+  ["bench reads", "--mix read-heavy"],
+  ["bench --workload balanced", "use --mix"],
+  ["up --datanode 3", "up has no option --datanode\n"],
+  ["client put a /a", "use `qdfs put` without it"],
   ["scrub dn-2", "scrub takes the DataNode as a flag: --node dn-2"],
 ])("`qdfs %s` says where the value belongs", async (line, advice) => {
   expect(await runCli(line.split(" "))).toMatchObject({ exit: 2, stderr: expect.stringContaining(advice) });

@@ -1,6 +1,6 @@
 /** The layout and the defaults of `qdfs help`. */
 import { expect, test } from "bun:test";
-import { overview } from "../../src/cli/entry/overview.ts";
+import { fullOverview, shortOverview } from "../../src/cli/entry/overview.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { typedDuration } from "../../src/cli/flags/typed-values.ts";
 import { helpOf } from "../../src/cli/help/help.ts";
@@ -8,8 +8,13 @@ import { commandLines } from "../../src/cli/help/layout.ts";
 import { TOPICS } from "../../src/cli/help/topics.ts";
 import { runnablesOf, select } from "../../src/cli/parsing/subcommands.ts";
 import { parseDuration } from "../../src/core/base/units.ts";
+import { onTerminal } from "../support/on-terminal.ts";
+import { runCli } from "./run-cli.ts";
 
-const pages = new Map<string, string>([["", overview()]]);
+const pages = new Map<string, string>([
+  ["", shortOverview()],
+  ["--all", fullOverview()],
+]);
 for (const { name, load } of TOPICS) pages.set(name, await load());
 for (const verb of VERBS) {
   for (const name of new Set([verb, ...(await runnablesOf(verb))].map((one) => one.name)))
@@ -19,6 +24,34 @@ for (const verb of VERBS) {
 test("every page of the help fits 80 columns", () => {
   const isLong = (line: string): boolean => Bun.stringWidth(line) > 80;
   expect([...pages.values()].flatMap((text) => text.split("\n").filter(isLong))).toEqual([]);
+});
+
+test.each(["", "help", "--help", "-h"])("`qdfs %s` fits on a terminal, and lists every command in a pipe", async (word) => {
+  const args = word === "" ? [] : [word];
+  const text = await onTerminal(args, "Unix commands.");
+  expect(text.split("\n").length).toBeLessThanOrEqual(45);
+  const commands = text.slice(text.indexOf("To get started")).match(/(?<=^ {2})\w+(?= {2})/gm);
+  expect(commands).toHaveLength(20);
+  expect(commands?.slice(0, 6)).toEqual(["supernode", "datanode", "put", "get", "ls", "bench"]);
+  expect((await runCli(args)).stdout).toBe(`${fullOverview()}\n`);
+});
+
+test.each(["help", "--help"])("`qdfs %s --all` lists every command and topic on a terminal", async (word) => {
+  const text = await onTerminal([word, "--all"], "examples and flags.");
+  expect([...VERBS, ...TOPICS].filter(({ name }) => !text.includes(`\n  ${name}  `))).toEqual([]);
+});
+
+test("every command shows its examples and its flags or subcommands before any explanation", () => {
+  for (const [name, text] of pages) {
+    if (!VERBS.some((verb) => verb.name === name.split(" ")[0])) continue;
+    const [lists = "", details = ""] = text.split("\n\nDetails\n");
+    const blocks = lists.split("\n\n").slice(2);
+    expect(blocks[0]).toStartWith("Examples\n");
+    expect(blocks.length).toBeGreaterThan(1);
+    for (const block of blocks) expect(block).toMatch(/^[\w ]+(\n {2}.*)+$/);
+    expect(details).not.toMatch(/^ {2}--json /m);
+  }
+  expect(pages.get("bench")).toMatch(/\n {2}--mix .*\n {2}--json /s);
 });
 
 test("a long example still means the same to a shell", () => {

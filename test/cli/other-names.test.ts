@@ -18,6 +18,19 @@ test.each([
   expect(unknownCommand(typed, VERBS)).toMatchObject({ code: "BAD_USAGE", message: answer });
 });
 
+test.each([
+  ["client --supernode db:7000 get /a", "`qdfs get` without it"],
+  ["client write a", "use `qdfs put`"],
+  ["client", "`qdfs put`, `qdfs get` or `qdfs ls`"],
+  ["dfs -ls /", "`qdfs ls` without it"],
+  ["start datanode", "`qdfs datanode` without it"],
+  ["start", "use `qdfs up`"],
+  ["copy backup /old", "use `qdfs cp`"],
+])("a word before the command is recognized, and a file name after it is not: %s", (line, answer) => {
+  const [name = "", ...rest] = line.split(" ");
+  expect(unknownCommand(name, VERBS, rest).message).toContain(answer);
+});
+
 test("what people try first has an answer", () => {
   const typed = `copy copyto move delete rmdir lsl lsf lsd size rcat listremotes config mb rb undo head info
     alias touch remotes ncdu dir type download upload link serve umount`;

@@ -20,7 +20,7 @@ import { asUsageError } from "../parsing/usage-error.ts";
 import type { CommandContext, RunnableCommand, Verb } from "../parsing/verb.ts";
 import { watchSignals } from "../process/signals.ts";
 import { endTracing } from "../process/tracing.ts";
-import { overview } from "./overview.ts";
+import { fullOverview, overview } from "./overview.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
@@ -68,9 +68,9 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   const [name, ...rest] = argv;
   if (name !== undefined && ASK_VERSION.has(name)) return print(formatVersion());
   if (name === undefined || name === "--help" || name === "-h" || (name === "help" && rest.length === 0))
-    return print(overview());
+    return print(flags.includes("--all") ? fullOverview() : overview());
   const verb = findVerb(name);
-  if (verb === undefined) throw unknownCommand(name, VERBS);
+  if (verb === undefined) throw unknownCommand(name, VERBS, rest);
   const habitual = HABITUAL[name] ?? [];
   const selection = await select(verb, withoutOldFlags(name, rest));
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(helpOf(verb, selection));
@@ -124,7 +124,8 @@ async function parse(
   );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
   refuseEmpty(runnable.name, locations);
-  const commandOf = (words: readonly string[]) => cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS });
+  const commandOf = (words: readonly string[]) =>
+    cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS, fullOverview });
   try {
     // The parser's errors come first, because the value of an unknown flag would be taken for a path.
     const asTyped = commandOf(arranged);

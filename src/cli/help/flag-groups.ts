@@ -1,4 +1,4 @@
-/** The headings under which the help of a server lists its flags. */
+/** The order of flags in the help, and the headings under which a server lists them. */
 
 /** The flags of each group in their order, without dashes. */
 const GROUPS: Readonly<Record<string, string>> = {
@@ -16,6 +16,14 @@ const GROUPS: Readonly<Record<string, string>> = {
   "From MinIO": "leave-out ignore-minio remove-minio config-dir",
   "After a failure": "restored recover-from without-others new-keys timeout",
 };
+
+/** The flags that nearly every command has. */
+const COMMON = /--(json|quiet|verbose|supernode|cluster|timeout|wait)( |$)/;
+
+/** Puts a command's own flags before the common ones. */
+export function ownFirst<Flag extends { readonly name: string }>(all: readonly Flag[]): readonly Flag[] {
+  return [...all.filter(({ name }) => !COMMON.test(name)), ...all.filter(({ name }) => COMMON.test(name))];
+}
 
 export interface FlagGroup<Flag> {
   readonly title: string;

@@ -5,7 +5,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { SERVERS } from "../config/settings.ts";
 import { definitionsOf, lastWordOf, type Selection } from "../parsing/subcommands.ts";
 import type { CommandGroup, RunnableCommand, Verb } from "../parsing/verb.ts";
-import { groupFlags } from "./flag-groups.ts";
+import { groupFlags, ownFirst } from "./flag-groups.ts";
 import { commandLines, paragraphs, type Term, termList, wrap } from "./layout.ts";
 
 /** How a command is called, and its flags. */
@@ -25,18 +25,18 @@ export function helpOf(verb: Verb, { group, runnable }: Selection): string {
   return groupHelp(verb, group);
 }
 
-/** The help of one command: usage, examples, details and flags, all from its class. */
+/** The help of one command: usage, examples, flags and details, all from its class. */
 function commandHelp(runnable: RunnableCommand): string {
   const { usage, flags } = syntaxOf(runnable);
   const { details = "", examples = [] } = runnable.command.usage ?? {};
-  const groups = SERVERS.includes(runnable.name) ? groupFlags(flags) : [{ title: "Flags", flags }];
+  const groups = SERVERS.includes(runnable.name) ? groupFlags(flags) : [{ title: "Flags", flags: ownFirst(flags) }];
   return [
     ...wrap(`qdfs ${runnable.name}: ${runnable.summary}`),
     "",
     ...wrap(`${usage} [FLAGS]`, "  "),
     ...exampleLines(examples),
-    ...(details === "" ? [] : ["", ...paragraphs(details)]),
     ...groups.flatMap((group) => ["", group.title, ...termList(group.flags)]),
+    ...detailLines(details),
   ].join("\n");
 }
 
@@ -51,13 +51,16 @@ function groupHelp({ name, summary }: Verb, { details, examples, subcommands, by
     `  qdfs ${name} ${byDefault === undefined ? "<SUBCOMMAND>" : "[SUBCOMMAND]"} [FLAGS]`,
     ...exampleLines(examples),
     "",
-    ...paragraphs(details),
-    "",
     "Subcommands",
     ...termList(terms),
+    ...detailLines(details),
     "",
     `\`${shellCommand`qdfs help ${name} SUBCOMMAND`}\` shows its flags and more examples.`,
   ].join("\n");
+}
+
+function detailLines(details: string): string[] {
+  return details === "" ? [] : ["", "Details", ...paragraphs(details)];
 }
 
 function exampleLines(examples: NonNullable<Usage["examples"]>): string[] {

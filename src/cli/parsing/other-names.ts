@@ -5,6 +5,7 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
+import { verbFirst } from "./arguments.ts";
 import { nearestOf } from "./nearest.ts";
 import type { Verb } from "./verb.ts";
 
@@ -18,8 +19,8 @@ export interface OtherName {
 
 export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["copy", "copyto"], use: "`qdfs cp`", note: "`qdfs put` and `qdfs get` copy from and to local files" },
-  { names: ["upload", "rcat", "pipe"], use: "`qdfs put`", note: "`qdfs put - PATH` stores standard input" },
-  { names: ["download", "fetch"], use: "`qdfs get`" },
+  { names: ["upload", "write", "rcat", "pipe"], use: "`qdfs put`", note: "`qdfs put - PATH` stores standard input" },
+  { names: ["download", "read", "fetch"], use: "`qdfs get`" },
   { names: ["copyurl", "curl", "wget"], use: "`curl URL | qdfs put - PATH`" },
   { names: ["rsync", "bisync"], use: "`qdfs sync`", note: "it deletes only with --delete" },
   { names: ["move", "moveto", "rename", "ren"], use: "`qdfs mv`" },
@@ -49,6 +50,10 @@ export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["keys", "accesskey", "svcacct"], use: "`qdfs key`" },
   { names: ["stats", "monitor"], use: "`qdfs top`", note: "`qdfs history` shows the load of the last day" },
   { names: ["start", "init", "format"], use: "`qdfs up`" },
+  { names: ["master", "namenode", "coordinator"], use: "`qdfs supernode`" },
+  { names: ["worker", "chunkserver"], use: "`qdfs datanode`" },
+  { names: ["replicas", "replication", "setrep"], use: "`qdfs quorum`", note: "`qdfs mirror` copies buckets from another site" },
+  { names: ["client"], use: "`qdfs put`, `qdfs get` or `qdfs ls`", note: "`qdfs bench` runs many clients" },
   { names: ["fsck", "verify", "cryptcheck"], use: "`qdfs scrub`" },
   { names: ["heal"], use: "`qdfs repair`", note: "qdfs also repairs replicas automatically" },
   {
@@ -96,6 +101,23 @@ export const OTHER_FLAGS: Readonly<Record<string, string>> = {
   "-n": "--if-absent",
   "--no-clobber": "--if-absent",
   "--ignore-existing": "--if-absent",
+  "--workload": "--mix",
+  "--threads": "--clients",
+  "--concurrency": "--clients",
+  "--concurrent": "--clients",
+  "--ops": "--count",
+  "--requests": "--count",
+  "--time": "--duration",
+  "--datanodes": "--nodes",
+  "--datanode": "--node",
+  "--data-dir": "--data",
+  "--dir": "--data",
+  "--master": "--supernode",
+  "--server": "--supernode",
+  "--endpoint": "--endpoint-url",
+  "--expire": "--ttl",
+  "--expires": "--ttl",
+  "--expires-in": "--ttl",
 };
 
 /** Commands that do something else in other programs. */
@@ -108,9 +130,23 @@ export function instead({ cannot, use }: OtherName): string {
   return cannot === undefined ? use : `qdfs cannot ${cannot}: use ${use} instead`;
 }
 
-/** The error for a command that does not exist. It names the one that does the job. */
-export function unknownCommand(name: string, verbs: readonly Verb[]): QdfsError {
-  const known = OTHER_NAMES.find(({ names }) => names.includes(name.toLowerCase()));
+/** Words that other programs have before the command, as in `hdfs dfs -put`. */
+const LEADING_WORDS: readonly string[] = ["client", "cli", "fs", "dfs", "file", "files", "run", "start", "admin", "qdfs"];
+
+function otherName(word: string): OtherName | undefined {
+  return OTHER_NAMES.find(({ names }) => names.includes(word.toLowerCase()));
+}
+
+/** The error for a command that does not exist. It names the one that does the job. `rest` are the words after the name. */
+export function unknownCommand(name: string, verbs: readonly Verb[], rest: readonly string[] = []): QdfsError {
+  if (LEADING_WORDS.includes(name)) {
+    const next = verbFirst(rest)[0]?.replace(/^-/, "") ?? "";
+    // The other arguments are not repeated, because they may include a token.
+    if (verbs.some((verb) => verb.name === next))
+      return new QdfsError("BAD_USAGE", `qdfs has no command \`${name}\`: use \`${shellCommand`qdfs ${next}`}\` without it`);
+    if (otherName(next) !== undefined) return unknownCommand(next, verbs);
+  }
+  const known = otherName(name);
   if (known !== undefined) {
     const missing = known.cannot === undefined ? `qdfs has no command \`${name}\`: use ` : "";
     return new QdfsError("BAD_USAGE", `${missing}${instead(known)}`, { hint: known.note });
@@ -119,6 +155,6 @@ export function unknownCommand(name: string, verbs: readonly Verb[]): QdfsError 
     name,
     verbs.map((verb) => verb.name),
   );
-  const hint = near === undefined ? "`qdfs help` lists the commands" : `did you mean \`${shellCommand`qdfs ${near}`}\`?`;
+  const hint = near === undefined ? "`qdfs help --all` lists the commands" : `did you mean \`${shellCommand`qdfs ${near}`}\`?`;
   return new QdfsError("BAD_USAGE", `unknown command ${JSON.stringify(name)}`, { hint });
 }

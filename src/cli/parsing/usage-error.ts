@@ -3,6 +3,7 @@
 import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
+import { meantFlag, quorumAdvice } from "./meant-flags.ts";
 import { nearestOf } from "./nearest.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
@@ -15,18 +16,6 @@ const WITHOUT_TARGET: Readonly<Record<string, string>> = {
 /** Commands that copy everything, and options for which people must use `sync`. */
 const COPY_ALL: readonly string[] = ["put", "get", "cp"];
 const ONLY_SYNC: readonly string[] = ["--exclude", "--include", "--dry-run", "--delete", "--checksum"];
-
-const QUORUM_PLACE =
-  "the quorum belongs to the whole cluster. Give it to `qdfs supernode`, `qdfs up` or `qdfs server`, or change it with `qdfs quorum set`";
-
-/** The flags that a surplus argument may have been meant for, by what the argument looks like. The first match counts. */
-const MEANT_FLAGS = [
-  { flag: "--nodes", what: "number of DataNodes", shape: /^\d{1,2}$/ },
-  { flag: "--port", what: "port", shape: /^\d{2,5}$/ },
-  { flag: "--data", what: "directory", shape: /^\.{0,2}\// },
-  { flag: "--node", what: "DataNode", shape: /^dn-\d+$/ },
-  { flag: "--name", what: "name", shape: /^/ },
-] as const;
 
 /**
  * Rewords clipanion's error for `qdfs NAME` followed by `typed`. Other errors are returned as they are.
@@ -49,14 +38,9 @@ export function asUsageError(
     return new QdfsError("BAD_USAGE", message, { hint });
   };
   const flags = typed.map((word) => word.replace(/=.*/s, ""));
-  for (const flag of flags) {
-    const same = OTHER_FLAGS[flag];
-    if (same !== undefined && definition?.options.some((one) => one.definition.includes(same)))
-      return refused(`${name} has no option ${flag}: use ${same}`);
-  }
-  // The command is known here, so "command not found" means that the arguments do not fit it. An unknown option causes that,
-  // too: its value looks like one argument too many.
   const names = definition?.options.flatMap((one) => one.definition.replace(/ .*/, "").split(",")) ?? [];
+  const foreign = flags.find((flag) => !names.includes(flag) && names.includes(OTHER_FLAGS[flag] ?? ""));
+  if (foreign !== undefined) return refused(`${name} has no option ${foreign}: use ${OTHER_FLAGS[foreign]}`);
   const switches = definition?.options.filter((one) => !one.definition.includes(" ")).flatMap((one) => one.definition.split(","));
   const known = [...names, ...(switches ?? []).map((one) => one.replace(/^--/, "--no-"))];
   const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !known.includes(flag));
@@ -64,6 +48,8 @@ export function asUsageError(
     names.includes(word) && !switches?.includes(word) && (typed[at + 1] ?? "--").startsWith("--");
   const bare = unknown === undefined ? typed.find(lacksValue) : undefined;
   if (bare !== undefined) return refused(`${bare} needs a value`);
+  // The command is known here, so "command not found" means that the arguments do not fit it. An unknown option causes that,
+  // too: its value looks like one argument too many.
   if (unknown === undefined && /^(command not found|not enough positional)/i.test(first))
     return refused(
       wrongCount(
@@ -79,7 +65,8 @@ export function asUsageError(
     return refused(`${name}: ${first.replace(/\.$/, "").replace(/^./, (letter) => letter.toLowerCase())}`);
   if (COPY_ALL.includes(name) && ONLY_SYNC.includes(option))
     return refused(`${name} has no option ${option}: use \`qdfs sync\`, which has it`);
-  if (option === "--quorum") return refused(`${name} has no option --quorum: ${QUORUM_PLACE}`);
+  const quorum = quorumAdvice(option, typed, names);
+  if (quorum !== undefined) return refused(`${name} has no option ${option}: ${quorum}`);
   const longNames = names.filter((one) => one.startsWith("--")).map((one) => one.slice(2));
   const near = option.length > 3 ? nearestOf(option.replace(/^-+/, ""), longNames) : undefined;
   if (near !== undefined && `--${near}` !== option) return refused(`${name} has no option ${option}: did you mean --${near}?`);
@@ -97,8 +84,6 @@ function wrongCount(name: string, positionals: readonly string[], usage: string,
   const isAmbiguous = usage.includes("...") && expected.length > 1;
   if (missing.length > 0 && !isAmbiguous)
     return `${name} needs ${missing.map((word) => word.slice(1, -1)).join(" and ")}. Usage: ${usage}`;
-  const meant = MEANT_FLAGS.find(({ flag, shape }) => flags.includes(flag) && shape.test(positionals[0] ?? ""));
-  if (expected.length === 0 && positionals.length === 1 && meant !== undefined)
-    return `${name} takes the ${meant.what} as a flag: ${shellCommand`${meant.flag} ${positionals}`}`;
-  return `wrong number of arguments. Usage: ${usage}`;
+  const meant = expected.length === 0 && positionals.length === 1 ? meantFlag(name, positionals[0] ?? "", flags) : undefined;
+  return meant ?? `wrong number of arguments. Usage: ${usage}`;
 }

@@ -48,4 +48,6 @@ export interface CommandGroup extends Required<Pick<Usage, "details" | "examples
 /** The context of a running command. It has the table of commands, which `help` and `completion` need. */
 export interface CommandContext extends BaseContext {
   readonly verbs: readonly Verb[];
+  /** The text of `qdfs help --all`. */
+  readonly fullOverview: () => string;
 }

@@ -1,9 +1,11 @@
 /** What commands and gRPC say about a DataNode that died before some of its files were written. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { symlinkSync, writeFileSync } from "node:fs";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { PlainFiles } from "../../frontends/files-service/plain-files.ts";
-import { builtBinary, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
+import { PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
+import { onTerminal } from "../../support/on-terminal.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -16,24 +18,11 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => cluster?.stop());
 
-/** What a command shows on a terminal, once `last` has appeared. */
-async function onTerminal(args: readonly string[], last: string): Promise<string> {
-  let text = "";
-  const data = (_: unknown, bytes: Uint8Array): void => {
-    text += new TextDecoder().decode(bytes);
-  };
-  const child = Bun.spawn([builtBinary(), ...args], { env: cluster.env, terminal: { cols: 80, data } });
-  expect(await child.exited).toBe(0);
-  await until(() => text.includes(last), `${last} on the terminal`);
-  child.terminal?.close();
-  return text;
-}
-
 test("ls --node lists what a DataNode should hold, and says what it has not confirmed", async () => {
   const dead = await cluster.ok(["ls", "--node", "dn-3"]);
   expect(dead.stdout.toString()).toBe("/after\n");
   expect(dead.stderr).toContain("dn-3 should hold 1 file of this listing: 1 unconfirmed");
-  expect(await onTerminal(["ls", "--node", "dn-3"], "should hold")).toContain("/after  (unconfirmed)");
+  expect(await onTerminal(["ls", "--node", "dn-3"], "should hold", cluster.env)).toContain("/after  (unconfirmed)");
   const alive = await cluster.ok(["ls", "--node", cluster.nodes[0]?.ready.grpc ?? "", "--json"]);
   expect([JSON.parse(alive.stdout.toString()), alive.stderr]).toMatchObject([{ path: "/after", copy: "current" }, ""]);
 });
@@ -46,12 +35,12 @@ test("gRPC's List gives the state of each copy", async () => {
 });
 
 test("status is brief on a terminal, explains the rest with -v, and keeps its columns in a pipe", async () => {
-  const brief = await onTerminal(["status"], "qdfs status -v");
+  const brief = await onTerminal(["status"], "qdfs status -v", cluster.env);
   expect(brief).toContain("3 copies of each file; a write needs 2 and a read 2");
   expect(brief).toContain("files assigned");
   expect(brief).toContain("dn-3 should hold 1 file, but may have missed recent writes");
   expect(brief).not.toMatch(/ phi |flaps|home|map version|custom/);
-  expect(await onTerminal(["status", "-v"], "whose writes it coordinates")).toMatch(/^node +state +phi +flaps/m);
+  expect(await onTerminal(["status", "-v"], "whose writes it coordinates", cluster.env)).toMatch(/^node +state +phi +flaps/m);
   const piped = (await cluster.ok(["status"])).stdout.toString();
   expect(piped).toMatch(/^node +state +phi +flaps +address +files +bytes +capacity +home +ops\/s$/m);
   expect(piped).toContain("quorum majority (n=3, w=2, r=2)");
@@ -75,4 +64,15 @@ test("the state query of bench tells assigned files from held ones, and cleans u
     heldPerNode: { "dn-1": 5, "dn-2": 5, "dn-3": null },
   });
   expect(await cluster.rows(["trash"])).toEqual([]);
+});
+
+test("ls -l marks symbolic links only on a terminal, beside the state of the copy", async () => {
+  using local = scratch();
+  writeFileSync(`${local.path}/file`, "x");
+  symlinkSync("file", `${local.path}/link`);
+  await cluster.ok(["put", "-r", local.path, "/tree"]);
+  expect(String((await cluster.ok(["ls", "-l", "/tree"])).stdout)).toMatch(/\/tree\/file\n.* \/tree\/link\n$/);
+  expect(await onTerminal(["ls", "-l", "/tree"], ")", cluster.env)).toMatch(/\/tree\/file\n.* \/tree\/link {2}\(symbolic link\)/);
+  const ofNode = await onTerminal(["ls", "-l", "/tree", "--node", "dn-3"], "should hold", cluster.env);
+  expect(ofNode).toContain("/tree/link  (symbolic link, unconfirmed)");
 });

@@ -48,6 +48,8 @@ export class LsCommand extends ClientCommand {
       upload finished before the listing began. If the SuperNode cannot guarantee that, a warning on stderr says what may be
       missing.
 
+      On a terminal, -l marks symbolic links. Scripts can use the field \`type\` of --json, or \`qdfs find --type link\`.
+
       --node lists the files that a DataNode should hold, and asks that DataNode about each. If it lacks some, or does not answer,
       a warning says so, and on a terminal those files are marked. With --json, the field \`copy\` is current, behind, absent or
       unknown. The chunks of large files are spread over all DataNodes, and are not checked.
@@ -181,8 +183,13 @@ export class LsCommand extends ClientCommand {
     await show(output, { look, changed }, true);
   }
 
-  #formatEntry(entry: ListEntry): string {
-    return this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry);
+  #formatEntry(entry: NodeEntry): string {
+    const line = this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry);
+    // Scripts take the rest of the line for the path, so only a terminal gets the marks.
+    if (!process.stdout.isTTY) return line;
+    const { link, copy = "current" } = entry;
+    const marks = [...(link && this.long ? ["symbolic link"] : []), ...(copy === "current" ? [] : [COPY_LABELS[copy]])];
+    return marks.length === 0 ? line : `${line}  (${marks.join(", ")})`;
   }
 
   async #listPast(client: Client, output: Output, prefix: Path, moment: Moment, options: ListOptions): Promise<void> {
@@ -208,10 +215,7 @@ export class LsCommand extends ClientCommand {
   async #print(output: Output, entries: AsyncIterable<NodeEntry>): Promise<number> {
     let listed = 0;
     for await (const entry of entries) {
-      const { copy } = entry;
-      // Scripts take the rest of the line for the path, so only a terminal gets the mark.
-      const mark = copy !== undefined && copy !== "current" && process.stdout.isTTY ? `  (${COPY_LABELS[copy]})` : "";
-      output.row({ ...entryRow(entry), copy }, `${this.#formatEntry(entry)}${mark}`);
+      output.row({ ...entryRow(entry), copy: entry.copy }, this.#formatEntry(entry));
       listed += 1;
       if (listed % 100 === 0) await output.drained();
     }

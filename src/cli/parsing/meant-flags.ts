@@ -1,0 +1,41 @@
+/** Guesses which flag was meant by a surplus argument, or by a flag for the quorum that does not exist. */
+import { shellCommand } from "../../core/base/shell.ts";
+
+/** The flags that a surplus argument may have been meant for, by what the argument looks like. The first match counts. */
+const MEANT_FLAGS = [
+  { flag: "--nodes", what: "number of DataNodes", shape: /^\d{1,2}$/ },
+  { flag: "--port", what: "port", shape: /^\d{2,5}$/ },
+  { flag: "--data", what: "directory", shape: /^\.{0,2}\// },
+  { flag: "--node", what: "DataNode", shape: /^dn-\d+$/ },
+  { flag: "--mix", what: "workload", shape: /^(balanced|(read|write)-heavy|state-query)$/ },
+  { flag: "--only", what: "operation", shape: /^(put|get)$/ },
+  { flag: "--duration", what: "duration", shape: /^\d+[smh]$/ },
+  { flag: "--s3", what: "bucket", shape: /^(https?|s3):\/\/[^@]+$/ },
+  { flag: "--quorum", what: "quorum", shape: /^([nwr]=\d|majority|adaptive|(read|write)-optimized)/ },
+  { flag: "--supernode", what: "address of the SuperNode", shape: /^[\w.-]+:\d{1,5}$/ },
+  { flag: "--name", what: "name", shape: /^/ },
+] as const;
+
+const REPLICA_FLAGS = /^--(n|rf|copies|(num-)?replicas?|replica-count|replication(-factor)?)$/;
+const QUORUM_FLAGS = /^--(n?[rw]|(read-|write-)?quorum|quorum-size)$/;
+
+/** Says which of the command's `flags` takes the argument `word`, if one seems to. */
+export function meantFlag(command: string, word: string, flags: readonly string[]): string | undefined {
+  const meant = MEANT_FLAGS.find(({ flag, shape }) => flags.includes(flag) && shape.test(word));
+  return meant && `${command} takes the ${meant.what} as a flag: ${shellCommand`${meant.flag} ${word}`}`;
+}
+
+/** Says how to set the quorum, if the unknown `option` among the `typed` words is about it. `flags` are the command's own. */
+export function quorumAdvice(option: string, typed: readonly string[], flags: readonly string[]): string | undefined {
+  const isReplicas = REPLICA_FLAGS.test(option);
+  if (!isReplicas && !QUORUM_FLAGS.test(option)) return undefined;
+  const words = typed.flatMap((word) => word.split("="));
+  const count = /^[1-9]$/.exec(words[words.indexOf(option) + 1] ?? "")?.[0] ?? "3";
+  const spec = isReplicas ? `majority,n=${count}` : "n=3,w=2,r=2";
+  if (flags.includes("--quorum")) return `--quorum sets the number of replicas and the quorums, as in --quorum ${spec}`;
+  const subject = isReplicas ? "the number of replicas is part of the quorum, which" : "the quorum";
+  return (
+    `${subject} belongs to the whole cluster. Give it to \`qdfs supernode\`, \`qdfs up\` or \`qdfs server\` with --quorum, ` +
+    `or change it as in \`${shellCommand`qdfs quorum set ${spec}`}\``
+  );
+}
