@@ -27,6 +27,7 @@ import type {
   ListEntry,
   NamePage,
   RevisionsReply,
+  S3Endpoint,
   SecurityMode,
   SetQuorumReply,
   SetQuorumRequest,
@@ -57,6 +58,7 @@ import { confirmRestore } from "./admin/confirm-restore.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
+import { findEndpoint } from "./admin/find-endpoint.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
 import { type PurgeOptions, type PurgeOutcome, purge } from "./admin/purge.ts";
 import { serverMetrics } from "./admin/server-metrics.ts";
@@ -516,6 +518,11 @@ export class Client implements FileClient {
   /** The secrets for verifying S3 signatures. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async signingKeys(timeoutMs?: number): Promise<readonly SigningKey[]> {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({}), { reachMs: timeoutMs })).entries;
+  }
+
+  /** An S3 gateway that has reported its port in the last few minutes, if the SuperNodes know one. */
+  async s3Endpoint(): Promise<S3Endpoint | undefined> {
+    return await findEndpoint(this.#ports);
   }
 
   /** Tells a SuperNode the ports of this gateway. @throws QdfsError CLUSTER_UNREACHABLE, also if all are too old */

@@ -170,7 +170,8 @@ export class SuperNodeFront {
 
   readonly #filters: Filters = {
     getMap: async (_, { grant }, pass) => {
-      const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }) };
+      const endpoint = this.#gatewayPorts?.endpoint();
+      const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }), ...(endpoint && { endpoint }) };
       // An open cluster is not expected to use HTTPS, so only its certificates are of interest, unless people sign in.
       if (this.#gate === undefined && this.#gatewayPorts !== undefined) {
         const ports = this.#gatewayPorts.list();

@@ -97,6 +97,7 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
     s3: {
       ...settings,
       consoleUrl: flags.consoleUrl,
+      publicUrl: flags.publicEndpoint,
       webhooks,
       providers: distinctProviders([...(flags.minioProviders ?? []), ...(settings.providers ?? [])]),
       authoritiesDir: flags.authoritiesDir,

@@ -1631,6 +1631,20 @@ export interface GatewayPort {
   readonly validFromMs?: number;
   readonly validUntilMs?: number;
   readonly providers?: readonly ProviderReport[];
+  /** the URL under which clients reach S3, if the operator has set one */
+  readonly publicUrl?: string;
+  readonly region?: string;
+}
+
+/** Where clients reach an S3 gateway. The fields are those of GatewayPort. */
+export interface S3Endpoint {
+  /** a wildcard such as 0.0.0.0: all addresses of the SuperNode's machine */
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+  readonly publicUrl: string;
+  readonly region: string;
+  readonly ageMs: number;
 }
 
 /** An OpenID Connect provider, as a gateway sees it. */
@@ -1720,6 +1734,8 @@ export interface MapReply {
   readonly clock?: ClockReport | null;
   /** only from a DataNode: its records of the other disks, without signatures (P34) */
   readonly heard?: readonly HeardDisk[];
+  /** only from a SuperNode: the gateway that it recommends for links */
+  readonly endpoint?: S3Endpoint | null;
 }
 
 /** How a server was started. The doctor chooses the commands that it suggests by this. */
@@ -3225,6 +3241,7 @@ export interface Messages {
   readonly EnrollReply: EnrollReply;
   readonly SigningKeysRequest: SigningKeysRequest;
   readonly GatewayPort: GatewayPort;
+  readonly S3Endpoint: S3Endpoint;
   readonly ProviderReport: ProviderReport;
   readonly ExportSecretsRequest: ExportSecretsRequest;
   readonly ExportSecretsReply: ExportSecretsReply;

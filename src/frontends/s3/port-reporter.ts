@@ -1,4 +1,4 @@
-/** Reports the ports of a gateway, the validity of their certificate and its providers to a SuperNode, for `qdfs doctor`. */
+/** Reports the ports of a gateway, the validity of their certificate and its providers to a SuperNode. */
 
 import type { Client } from "../../client/client.ts";
 import { messageOf } from "../../core/base/errors.ts";

@@ -95,6 +95,8 @@ export interface S3Options {
   readonly machine?: string;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
+  /** The URL under which clients reach this gateway, such as that of a proxy. `qdfs share` puts it into links. */
+  readonly publicUrl?: string | undefined;
   /** Where a web console listens that uses this gateway's keys and certificate. */
   readonly consoleAt?: Pick<GatewayPort, "host" | "port"> | undefined;
   /** The public URL of that console, to which browsers are redirected. The default is its port. False turns the redirect off. */
@@ -247,7 +249,7 @@ class S3Listener {
   readonly #parts: AssembledGateway;
   readonly #meter = new RequestMeter();
   readonly #responses = new OpenResponses();
-  readonly #reporter: PortReporter;
+  #reporter: PortReporter | undefined;
   readonly #mirrors: MirrorMetrics;
   readonly #backups: BackupMetrics;
   readonly #provision: ProvisionMetrics;
@@ -271,7 +273,6 @@ class S3Listener {
     this.#parts = parts;
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
     this.#validity = certificate && validityOf(certificate);
-    this.#reporter = new PortReporter(client, runtime, portsOf(options), gateway.callers.sso);
     this.#mirrors = new MirrorMetrics(client, runtime);
     this.#backups = new BackupMetrics(client, runtime);
     this.#provision = new ProvisionMetrics(client, runtime);
@@ -307,6 +308,8 @@ class S3Listener {
     if (isFirstOnPort(this.#options)) {
       this.#startNotifiers();
       this.#watchCertificate();
+      const { client, gateway } = this.#parts;
+      this.#reporter = new PortReporter(client, runtime, portsOf({ ...this.#options, port }), gateway.callers.sso);
       this.#reporter.report(this.#validity);
     }
     this.#stopRefreshingKeys = this.#parts.keys.keepFresh(runtime.timers);
@@ -320,7 +323,7 @@ class S3Listener {
     gateway.drain();
     this.#loop?.stop();
     this.#guard?.stop();
-    this.#reporter.stop();
+    this.#reporter?.stop();
     this.#stopRefreshingKeys?.();
     this.#stopWatchingCertificate?.();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve())).then(() =>
@@ -378,7 +381,7 @@ class S3Listener {
     this.#stopWatchingCertificate = watchCertificate(runtime, tls, certificate, (renewed) => {
       this.#useCertificate(renewed);
       share(renewed);
-      this.#reporter.report(this.#validity);
+      this.#reporter?.report(this.#validity);
     });
     share(certificate);
   }
@@ -425,7 +428,7 @@ export function asListenFailure(error: unknown, host: string, port: number, flag
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${error.message}`, { host, port });
 }
 
-function portsOf({ host, port, consoleAt, tls }: S3Options): readonly GatewayPort[] {
-  const s3 = { host, port, tls: tls !== undefined, console: false };
+function portsOf({ host, port, consoleAt, tls, region, publicUrl = "" }: S3Options): readonly GatewayPort[] {
+  const s3 = { host, port, tls: tls !== undefined, console: false, region, publicUrl };
   return consoleAt === undefined ? [s3] : [s3, { ...s3, ...consoleAt, console: true }];
 }

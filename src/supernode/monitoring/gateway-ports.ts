@@ -1,13 +1,15 @@
 /**
- * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS. Gateways are not members of the
- * cluster. They report their ports every minute, and those of older releases at least once an hour.
+ * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS, and `qdfs share` finds a gateway.
+ * Gateways are not members of the cluster. They report their ports every minute, and those of older releases at least hourly.
  */
 
 import { withoutMapping } from "../../core/base/units.ts";
 import { hostOf, isLocalOnly, isWildcard } from "../../core/cluster/map/hosts.ts";
+import { bestEndpoint } from "../../core/cluster/map/s3-endpoint.ts";
+import { runningGateways } from "../../core/doctor/https.ts";
 import { PROVIDERS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { GatewayPort, ProviderReport } from "../../core/wire/messages.ts";
+import type { GatewayPort, ProviderReport, S3Endpoint } from "../../core/wire/messages.ts";
 
 /** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;
@@ -15,6 +17,7 @@ const PORTS_MAX = 200;
 /** A gateway has the S3 port, and perhaps that of a web console. */
 const PORTS_PER_GATEWAY_MAX = 2;
 const HOST_CHARS_MAX = 255;
+const URL_CHARS_MAX = 300;
 const NAME_CHARS_MAX = 32;
 const PROBLEM_CHARS_MAX = 300;
 
@@ -33,6 +36,8 @@ export class GatewayPorts {
       const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
       const port = { ...given, host: (isRemote ? withoutMapping(hostOf(from)) : given.host).slice(0, HOST_CHARS_MAX) };
       if (given.providers !== undefined) port.providers = given.providers.slice(0, PROVIDERS_MAX).map(bounded);
+      if (given.publicUrl) port.publicUrl = given.publicUrl.slice(0, URL_CHARS_MAX);
+      if (given.region) port.region = given.region.slice(0, URL_CHARS_MAX);
       const key = `${port.host} ${port.port} ${port.console}`;
       this.#ports.delete(key);
       this.#ports.set(key, { port, namedMs: this.#clock.monotonicMs() });
@@ -44,6 +49,15 @@ export class GatewayPorts {
     const nowMs = this.#clock.monotonicMs();
     const aged = [...this.#ports.values()].map(({ port, namedMs }) => ({ ...port, ageMs: Math.round(nowMs - namedMs) }));
     return aged.filter(({ ageMs }) => ageMs < REMEMBERED_MS);
+  }
+
+  /** The gateway for links. Those of older releases are left out, because they report neither region nor public URL. */
+  endpoint(): S3Endpoint | undefined {
+    return bestEndpoint(
+      runningGateways(this.list()).flatMap(({ host, port, tls, publicUrl = "", region, ageMs = 0 }) =>
+        region ? { host, port, tls, publicUrl, region, ageMs } : [],
+      ),
+    );
   }
 }
 

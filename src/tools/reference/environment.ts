@@ -46,7 +46,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
     MINIO_BROWSER: "`off` turns the web console off",
-    MINIO_SERVER_URL: "the S3 endpoint that the web console offers for share links and client configurations",
+    MINIO_SERVER_URL: "the S3 endpoint for share links and the web console's client configurations",
     MINIO_BROWSER_REDIRECT_URL: "where a browser that opens the S3 port is redirected (default: the web console's port)",
     MINIO_BROWSER_REDIRECT: "`off` turns that redirect off",
     MINIO_DEFAULT_BUCKETS: "buckets to create",

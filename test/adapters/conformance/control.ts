@@ -211,6 +211,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         lastSeen: null,
         health: null,
         gatewayPorts: [],
+        endpoint: null,
         launch: null,
         heard: [],
       });

@@ -3064,7 +3064,7 @@ function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.usersOnly != null) w.uint32(24).bool(m.usersOnly);
 }
 function readGatewayPort(r: StrictReader, outer: number): Message {
-  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0, providers: [] };
+  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0, providers: [], publicUrl: "", region: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3076,6 +3076,8 @@ function readGatewayPort(r: StrictReader, outer: number): Message {
       case 48: m.validFromMs = r.uint64(); break;
       case 56: m.validUntilMs = r.uint64(); break;
       case 66: m.providers.push(readProviderReport(r, r.enter())); break;
+      case 74: m.publicUrl = r.string(); break;
+      case 82: m.region = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3091,6 +3093,33 @@ function writeGatewayPort(w: DirectWriter, m: Message): void {
   if (m.validFromMs != null) w.uint32(48).uint64(m.validFromMs);
   if (m.validUntilMs != null) w.uint32(56).uint64(m.validUntilMs);
   if (m.providers != null) for (const value of m.providers) { w.uint32(66).fork(); writeProviderReport(w, value); w.ldelim(); }
+  if (m.publicUrl != null) w.uint32(74).string(m.publicUrl);
+  if (m.region != null) w.uint32(82).string(m.region);
+}
+function readS3Endpoint(r: StrictReader, outer: number): Message {
+  const m: Message = { host: "", port: 0, tls: false, publicUrl: "", region: "", ageMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.host = r.string(); break;
+      case 16: m.port = r.uint32(); break;
+      case 24: m.tls = r.bool(); break;
+      case 34: m.publicUrl = r.string(); break;
+      case 42: m.region = r.string(); break;
+      case 48: m.ageMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeS3Endpoint(w: DirectWriter, m: Message): void {
+  if (m.host != null) w.uint32(10).string(m.host);
+  if (m.port != null) w.uint32(16).uint32(m.port);
+  if (m.tls != null) w.uint32(24).bool(m.tls);
+  if (m.publicUrl != null) w.uint32(34).string(m.publicUrl);
+  if (m.region != null) w.uint32(42).string(m.region);
+  if (m.ageMs != null) w.uint32(48).uint64(m.ageMs);
 }
 function readProviderReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", fingerprint: "", problem: "" };
@@ -3279,7 +3308,7 @@ function readGetMapRequest(r: StrictReader, outer: number): Message {
 }
 function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null, launch: null, timeMs: 0, clock: null, heard: [] };
+  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null, launch: null, timeMs: 0, clock: null, heard: [], endpoint: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3296,6 +3325,7 @@ function readMapReply(r: StrictReader, outer: number): Message {
       case 240: m.timeMs = r.int64(); break;
       case 250: m.clock = m.clock == null && !r.merges ? readClockReport(r, r.enter()) : r.merged(tag, m.clock, readClockReport); break;
       case 258: m.heard.push(readHeardDisk(r, r.enter())); break;
+      case 322: m.endpoint = m.endpoint == null && !r.merges ? readS3Endpoint(r, r.enter()) : r.merged(tag, m.endpoint, readS3Endpoint); break;
       default: r.skip(tag);
     }
   }
@@ -3317,6 +3347,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.timeMs != null) w.uint32(240).int64(m.timeMs);
   if (m.clock != null) { w.uint32(250).fork(); writeClockReport(w, m.clock); w.ldelim(); }
   if (m.heard != null) for (const value of m.heard) { w.uint32(258).fork(); writeHeardDisk(w, value); w.ldelim(); }
+  if (m.endpoint != null) { w.uint32(322).fork(); writeS3Endpoint(w, m.endpoint); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
   const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "" };
@@ -6004,6 +6035,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
   GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
+  S3Endpoint: { read: readS3Endpoint, write: writeS3Endpoint },
   ProviderReport: { read: readProviderReport, write: writeProviderReport },
   ExportSecretsRequest: { read: readExportSecretsRequest, write: writeExportSecretsRequest },
   ExportSecretsReply: { read: readExportSecretsReply, write: writeExportSecretsReply },
