@@ -144,7 +144,8 @@ export function unknownCommand(name: string, verbs: readonly Verb[], rest: reado
     // The other arguments are not repeated, because they may include a token.
     if (verbs.some((verb) => verb.name === next))
       return new QdfsError("BAD_USAGE", `qdfs has no command \`${name}\`: use \`${shellCommand`qdfs ${next}`}\` without it`);
-    if (otherName(next) !== undefined) return unknownCommand(next, verbs);
+    // `mc admin info` is not `info`.
+    if (name !== "admin" && otherName(next) !== undefined) return unknownCommand(next, verbs);
   }
   const known = otherName(name);
   if (known !== undefined) {

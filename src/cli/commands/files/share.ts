@@ -75,7 +75,7 @@ async function findGateway(client: Client): Promise<{ readonly endpoint: string;
   const [found, { ownHosts }] = await Promise.all([client.s3Endpoint(), import("../../../adapters/transport/own-hosts.ts")]);
   if (found !== undefined) return { endpoint: urlOf(found, ownHosts.all()), region: found.region };
   throw new QdfsError("BAD_USAGE", "share needs the address of a gateway, as in --endpoint-url http://10.0.0.5:9000", {
-    hint: "the cluster knows no gateway that this machine can reach; `qdfs s3` runs one",
+    hint: "no gateway has reported an address that this machine can reach; if none is running, `qdfs s3` starts one",
   });
 }
 
