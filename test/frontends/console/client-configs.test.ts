@@ -1,7 +1,8 @@
 /** The configuration that the web console shows works in the real clients, whatever characters the keys have. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { withGrant } from "../../../src/frontends/console/access/grant-statements.ts";
 import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../../src/frontends/console/models/client-configs.ts";
-import { addUser, attachPolicies } from "../../../src/frontends/iam/users/changes.ts";
+import { addUser, attachPolicies, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { installClients } from "../s3/clients/install.ts";
@@ -31,6 +32,20 @@ describe.if(LONG)("the configuration", () => {
     await served.changeUsers(addUser(KEY.accessKey, KEY.secretKey), attachPolicies({ user: KEY.accessKey }, ["readwrite"]));
   });
   afterAll(() => served?.[Symbol.asyncDispose]());
+
+  test("for rclone is right that a final slash spares a user of one folder the 403", async () => {
+    using home = scratch();
+    const policy = putPolicy("folder", withGrant("", "/backups/2024/", "read"));
+    await served.changeUsers(addUser("anna", "anna-secret"), policy, attachPolicies({ user: "anna" }, ["folder"]));
+    await served.s3.client.put("/backups/2024/a", Buffer.from("a"));
+    const remote = `:s3,provider=Other,access_key_id=anna,secret_access_key=anna-secret,endpoint="${served.s3.gateway.endpoint}"`;
+    const env = { PATH: process.env.PATH, HOME: home.path, AWS_EC2_METADATA_DISABLED: "true" };
+    const list = (path: string) => Bun.$`rclone lsf --dump headers ${`${remote}:${path}`}`.env(env).nothrow().quiet();
+    const { stdout, stderr } = await list("backups/2024/");
+    expect([String(stdout), stderr.includes("403 Forbidden")]).toEqual(["a\n", false]);
+    // Without the slash, rclone first asks for an object outside the grant. rclone 1.60 ignores the refusal, and 1.73 stops.
+    expect(String((await list("backups/2024")).stderr)).toMatch(/HEAD \/backups\/2024 .*403 Forbidden/s);
+  });
 
   test.each(["aws", "rclone", "mc", "restic", "boto3"])("for %s reaches the bucket", async (name) => {
     using home = scratch();

@@ -297,6 +297,8 @@ export const USER_COMMANDS: CommandGroup = {
     policies readonly, readwrite, writeonly and consoleAdmin are built in. A command returns once every gateway that can reach
     the cluster has applied its change. In a secure cluster, these commands need an administrator's token.
 
+    A user with access to only a folder must end its name with a slash, as in \`rclone ls qdfs:photos/2024/\`, or gets 403.
+
     Users restrict S3 clients only. They do not restrict tokens, or programs that connect to an open cluster directly. See
     docs/guides/users.md.
   `,

@@ -59,7 +59,7 @@ export function clientConfigs({
     {
       client: "rclone",
       about:
-        "Run this in a shell. It creates or replaces the remote “qdfs”, and lists the buckets. If the key may not create buckets, add no_check_bucket=true.",
+        "Run this in a shell. It creates or replaces the remote “qdfs”, and lists the buckets. If the key may not create buckets, add no_check_bucket=true. If it has access to only a folder, end the path with a slash, as in qdfs:photos/2024/.",
       text: [
         ["rclone config create qdfs s3", ...remote.map((pair) => shellCommand`  ${pair}`)].join(" \\\n"),
         "rclone lsd qdfs:",

@@ -69,6 +69,9 @@ export function FolderAccess({ directory, mayPublish, kind, isDisabled, onChange
           {mayPublish && <Everybody marker={marker} onChange={changed} />}
           {isManager && <h3>Users, groups and keys</h3>}
           {isManager && <Grants of={marker} onChange={changed} />}
+          {isManager && directory.lastIndexOf("/") > 0 && (
+            <p>With access to only this folder, rclone and other S3 clients need a slash at the end of its path.</p>
+          )}
         </div>
         {isManager && (
           <div>
