@@ -56,6 +56,7 @@ export class TargetClaims {
    */
   async claimTree(tree: TreeSide, target: Path): Promise<void> {
     if (!this.isShared(target)) return;
+    this.#refuseTaken(tree.locationOf(""), target); // an earlier source may have put a symbolic link there
     const files = new Map<Path, string>();
     // Ignore the items that cannot be read, because the copy reports them.
     for await (const { name, kind, location } of tree.items(() => {})) {

@@ -7,7 +7,7 @@ import type { Exit } from "../../core/base/errors.ts";
 import { baseName, typedName } from "../../core/base/path.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatDuration, formatSize } from "../../core/base/units.ts";
-import { TakenNames } from "../../host/local/aliases.ts";
+import { foldName, TakenNames } from "../../host/local/aliases.ts";
 import { unlessExisting } from "../../host/local/existing-file.ts";
 import { writeLocalFile } from "../../host/local/local-target.ts";
 import { LocalTree } from "../../host/local/local-tree.ts";
@@ -60,6 +60,14 @@ export class SingleFiles {
     const [only] = files.length === 1 ? files : [];
     const progress = startProgress(this.#output, only?.path ?? local, "bytes", only && 0);
     const taken = new TakenNames(local);
+    const saving = new Map<string, Promise<void>>();
+    // Files of the same name take turns, so that the first one gets the name, and not the one whose replicas answer first.
+    const saveInTurn = (file: TypedFile): Promise<void> => {
+      const key = foldName(baseName(file.path));
+      const saved = Promise.allSettled([saving.get(key)]).then(() => save(file));
+      saving.set(key, saved);
+      return saved;
+    };
     const save = async (file: TypedFile): Promise<void> => {
       const beganMs = performance.now();
       const { name, result } = await this.#find(file);
@@ -69,7 +77,7 @@ export class SingleFiles {
       this.#say(result, performance.now() - beganMs);
     };
     try {
-      return await forEachItem(this.#output, files, save, FILES_AT_A_TIME);
+      return await forEachItem(this.#output, files, saveInTurn, FILES_AT_A_TIME);
     } finally {
       adviseIfInterrupted(undefined);
       progress.stop();

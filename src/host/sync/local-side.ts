@@ -32,6 +32,8 @@ export interface LocalSideOptions {
   readonly named?: NamedLocations;
   /** A write fails instead of replacing a file. */
   readonly keepsExisting?: boolean;
+  /** Chooses the mode and time that the root directory gets, if any. By default, it gets those of the source. */
+  readonly rootAttributes?: (source: FileAttributes) => FileAttributes | undefined;
 }
 
 /** A local directory. */
@@ -164,7 +166,9 @@ export class LocalSide implements TreeSide {
   async write({ name, kind }: TreeItem, { attributes, content, large }: ReadItem): Promise<undefined> {
     this.#tree.unlockAbove(name);
     if (kind === "directory") {
-      if (attributes !== undefined) await this.#tree.addDirectory(name, attributes);
+      const { rootAttributes } = this.#options;
+      const wanted = name === "" && attributes && rootAttributes ? rootAttributes(attributes) : attributes;
+      if (wanted !== undefined) await this.#tree.addDirectory(name, wanted);
       return;
     }
     await this.#writeFile(name, kind, { attributes, content, large });

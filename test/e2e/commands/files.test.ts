@@ -273,7 +273,7 @@ describe("get where it cannot write", () => {
 
   test("ends at the first file for which there is no space, and says that a disk is read-only", async () => {
     await onSmallDisk(256 * 1024, async ({ path: disk }) => {
-      const { stderr } = await fails(cluster, Exit.LOCAL, ["get", "-r", "/64", disk]);
+      const { stderr } = await fails(cluster, Exit.LOCAL, ["get", "-r", "/64", join(disk, "new")]);
       expect(stderr).toMatch(/^qdfs: LOCAL_FILE: .*: no space left on this disk; stopped after \d+ files\n$/);
       expect(Bun.spawnSync(["mount", "-o", "remount,ro", disk]).exitCode).toBe(0);
       for (const args of [

@@ -1,11 +1,14 @@
 /** Where put, get, cp and mv write, and what they must leave alone. */
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type Client, connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { joined } from "../../../src/host/local/local-source.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { fails, PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+import { runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, fails, PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -107,4 +110,72 @@ test("cp and mv warn about an argument that looks local, and still do their work
   expect(await said("cp", "qdfs:/usr/qdfs-a", `qdfs:${dir.path}/`)).toBe("");
   expect(await said("mv", dir.path, "/uploaded")).toContain("`qdfs put`");
   expect(await contents("/uploaded")).toEqual({ new: "qdfs-a", "qdfs-a": "qdfs-a" });
+});
+
+test("put stores the contents of `.`, and merges directories unless a file would replace another", async () => {
+  using dir = scratch();
+  const at = (...names: string[]) => names.map((name) => `${dir.path}/${name}`);
+  for (const name of ["1/d/a", "2/d/b", "3/d/a"]) {
+    mkdirSync(dirname(join(dir.path, name)), { recursive: true });
+    writeFileSync(join(dir.path, name), name);
+  }
+  await cluster.ok(["put", "-r", ...at("1/."), "/site/"]);
+  expect(await contents("/site")).toEqual({ "d/a": "1/d/a" });
+  await fails(cluster, Exit.USAGE, ["put", "-r", ...at("1/d", "2/.", "3/."), "/merged/"]);
+  expect(await contents("/merged")).toEqual({ "d/a": "1/d/a", "d/b": "2/d/b" });
+  await fails(cluster, Exit.USAGE, ["put", ...at("1/d/a", "3/d/a", "2/d/b"), "/flat/"]);
+  expect(await contents("/flat")).toEqual({ a: "1/d/a", b: "2/d/b" });
+});
+
+describe("get -r", () => {
+  const modeOf = (...parts: string[]) => statSync(join(...parts)).mode & 0o7777;
+  beforeAll(async () => {
+    await store("/modes", "a", "sub/a");
+    for (const path of ["/modes", "/modes/sub"]) await client.makeDirectory(path, { mode: 0o750, ifAbsent: false });
+  });
+
+  test.each([
+    ["700", false],
+    ["1777", true],
+  ])("leaves the mode %s of a named target alone, but restores that of a subdirectory", async (octal, warns) => {
+    using dir = scratch();
+    mkdirSync(join(dir.path, "sub"), 0o700);
+    await runCommand("chmod", [octal, dir.path]);
+    const { stderr } = await cluster.ok(["get", "-r", "/modes", dir.path]);
+    expect([modeOf(dir.path).toString(8), modeOf(dir.path, "sub")]).toEqual([octal, 0o750]);
+    expect(stderr.includes("the stored mode 750 is stricter")).toBe(warns);
+  });
+
+  test("gives the stored mode to a new target, as sync does to any target", async () => {
+    using dir = scratch();
+    await cluster.ok(["get", "-r", "/modes", join(dir.path, "new")]);
+    await cluster.ok(["sync", "qdfs:/modes", dir.path]);
+    expect([modeOf(dir.path, "new"), modeOf(dir.path)]).toEqual([0o750, 0o750]);
+  });
+
+  test.if(process.geteuid?.() === 0 && Bun.which("setpriv") !== null)(
+    "fills a directory of another owner (needs root)",
+    async () => {
+      using dir = scratch();
+      chmodSync(dir.path, 0o777);
+      chownSync(dir.path, 65534, 65534);
+      const get = [builtBinary(), "get", "-r", "--supernode", cluster.address, "/modes", dir.path];
+      const result = await runCommand("setpriv", ["--bounding-set=-fowner", "--inh-caps=-fowner", ...get]);
+      expect(result).toMatchObject({ exit: Exit.DONE });
+      expect([readFileSync(join(dir.path, "a"), "utf8"), modeOf(dir.path)]).toEqual(["a", 0o777]);
+    },
+  );
+
+  test("does not write through a link that an earlier source has created", async () => {
+    using dir = scratch();
+    await client.put("/linked/sub", Buffer.from(".."), { kind: "link" });
+    await fails(cluster, Exit.LOCAL, ["get", "-r", "/linked/sub", "/modes/sub", `${dir.path}/in/`]);
+    expect(readdirSync(dir.path)).toEqual(["in"]);
+  });
+
+  test("saves a file among its sources under its own name, unless an earlier one has taken it", async () => {
+    using dir = scratch();
+    await fails(cluster, Exit.LOCAL, ["get", "-r", "/modes/*", "/modes/sub/a", dir.path]);
+    expect(["a", "sub/a"].map((name) => readFileSync(join(dir.path, name), "utf8"))).toEqual(["a", "sub/a"]);
+  });
 });

@@ -3,22 +3,24 @@ import type { Client } from "../../../client/connect.ts";
 import type { GetOptions } from "../../../client/types.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import { baseName, parseDirectoryPath, parseVersionedPath, ROOT, typedName } from "../../../core/base/path.ts";
+import { baseName, parseDirectoryPath, parseVersionedPath, ROOT } from "../../../core/base/path.ts";
 import { quoted } from "../../../core/base/shell.ts";
 import { foldName, TakenNames } from "../../../host/local/aliases.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { refuseExisting } from "../../../host/local/existing-file.ts";
-import { localFailure } from "../../../host/local/local-failure.ts";
 import { isLocalDirectory } from "../../../host/local/local-source.ts";
 import { locationBelow } from "../../../host/local/local-tree.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
+import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
+import { keepingMode } from "../../locations/get-target.ts";
 import type { Moment } from "../../locations/moment.ts";
 import { openMoment } from "../../locations/open-moment.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
+import { TargetClaims } from "../../locations/target-claims.ts";
 import { forEachItem } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
 import { SingleFiles } from "../../transfers/single-files.ts";
@@ -43,7 +45,8 @@ export class GetCommand extends ClientCommand {
 
       With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, the last part of PATH is
       appended, so \`get -r /photos copies/\` writes to copies/photos. Symbolic links stay links. If the local file system
-      cannot distinguish two names, such as README and readme, the second is skipped, and the command fails.
+      cannot distinguish two names, such as README and readme, the second is skipped, and the command fails. If DIR
+      exists, it keeps its permission bits, and a warning says so if the stored ones are stricter.
     `,
     examples: [
       ["A file into the current directory", "$0 get /docs/report.pdf"],
@@ -139,37 +142,38 @@ export class GetCommand extends ClientCommand {
   ): Promise<Exit> {
     const keepsNames = this.local.endsWith("/") || trees.length > 1;
     const taken = new TakenNames(this.local);
-    const sources = new Map<string, readonly Path[]>();
+    const placeOf = ({ path }: { readonly path: Path }): Path => (path === ROOT ? ROOT : ROOT + baseName(path));
+    const claims = new TargetClaims(trees.map(placeOf), { code: "LOCAL_FILE", fold: foldName });
+    const begun = new Set<string>();
     return await forEachItem(output, trees, async ({ path }) => {
-      const name = baseName(path);
-      const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
+      const [name, place] = [baseName(path), placeOf({ path })];
+      const source = new ClusterSide(client, path, options);
+      const isFile =
+        keepsNames && path !== ROOT && (options.moment || (await looksLikeFile(client, path))) && (await isSingleFile(source));
+      if (!isFile) await claims.claimTree(source, place);
+      else if (claims.isShared(place)) claims.claimFile(path, place);
       const copy = async (): Promise<void> => {
-        sources.set(name, [...earlier, path]);
-        const root = keepsNames && path !== ROOT ? locationBelow(this.local, name) : this.local;
-        const target = new LocalSide(root, { keepsExisting: this.keepsExisting });
-        const source = new ClusterSide(client, path, options);
+        begun.add(name);
+        const target = await this.#localSide(output, keepsNames && path !== ROOT && !isFile ? name : undefined);
         (await copyTree({ source, target }, output, { renames: this.collisions === "rename" })).finish();
       };
-      const sideOf = (directory: Path) => new ClusterSide(client, directory, options);
-      await refuseCommonFiles(sideOf(path), earlier.map(sideOf));
-      const get = (): Promise<void> => (sources.has(name) ? copy() : taken.take(name, copy));
+      const get = (): Promise<void> => (begun.has(name) ? copy() : taken.take(name, copy));
       await (options.moment?.reading(path, get) ?? get());
     });
   }
+
+  /** The directory that the user has named, or a subdirectory of it. */
+  async #localSide(output: Output, subdirectory: string | undefined): Promise<LocalSide> {
+    const { local, keepsExisting } = this;
+    if (subdirectory !== undefined) return new LocalSide(locationBelow(local, subdirectory), { keepsExisting });
+    return new LocalSide(local, { keepsExisting, rootAttributes: await keepingMode(output, local) });
+  }
 }
 
-/** @throws QdfsError LOCAL_FILE if a file of the tree could replace one of the others */
-async function refuseCommonFiles(tree: ClusterSide, others: readonly ClusterSide[]): Promise<void> {
-  if (others.length === 0) return;
-  const locations = new Map<string, string>();
-  for (const side of [...others, tree]) {
-    // Ignore listing errors here, because the copy reports them.
-    for await (const { name, kind, location } of side.items(() => {})) {
-      if (kind === "directory") continue;
-      const other = locations.get(foldName(name));
-      if (side !== tree) locations.set(foldName(name), location);
-      else if (other !== undefined)
-        throw localFailure(tree.locationOf(""), `left out, because ${typedName(location)} would replace ${typedName(other)}`);
-    }
-  }
+/** Whether the root of a tree is a file or link. Its only item then has that name already. */
+async function isSingleFile(tree: ClusterSide): Promise<boolean> {
+  // Ignore the items that cannot be read, because the copy reports them.
+  for await (const { kind, location } of tree.items(() => {}))
+    if (kind === "directory" || location !== tree.locationOf("")) return false;
+  return true;
 }

@@ -23,6 +23,7 @@ import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../..
 import type { Output } from "../../output/output.ts";
 import { startProgress } from "../../output/progress.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
+import { uploadNamed } from "../../transfers/named-uploads.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
 
 export class PutCommand extends WriteCommand {
@@ -34,9 +35,9 @@ export class PutCommand extends WriteCommand {
       \`qdfs put *.txt /\`.
 
       With -r, the contents of DIR go under PATH, next to any existing files. If PATH ends with /, the name of DIR is appended,
-      so \`put -r photos /archive/\` writes to /archive/photos. Empty directories, symbolic links, modification times and
-      permission bits are kept. Hard links become separate files; devices, sockets and pipes are skipped, and the last line says
-      so. A file that changes while it is being read is not stored.
+      so \`put -r photos /archive/\` writes to /archive/photos, but \`put -r . /site/\` writes to /site. Empty directories,
+      symbolic links, modification times and permission bits are kept. Hard links become separate files; devices, sockets and
+      pipes are skipped, and the last line says so. A file that changes while it is being read is not stored.
 
       Owners are not stored: a file belongs to the user who downloads it. So \`get\` and \`sync\` never restore the setuid and
       setgid bits, because such a program would run with the privileges of that user. To store a whole system, make an archive,
@@ -164,12 +165,15 @@ export class PutCommand extends WriteCommand {
     const { sources: locations, recursive, follow } = this;
     const [only = ""] = locations;
     const target = locations.length > 1 ? await resolveDirectory(client, output, typed) : typed;
-    const keepsNames = locations.length > 1 || (target.directory && target.path !== ROOT);
-    const source = new LocalSide(only, { follow, named: keepsNames ? { locations, recursive } : undefined });
-    const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
+    const hasName = ![".", ".."].includes(basename(only));
+    const keepsNames = locations.length > 1 || (target.directory && target.path !== ROOT && hasName);
     const always = this.contentType !== undefined || this.meta !== undefined;
-    const report = await copyTree({ source, target: side }, output, { always });
-    return report.finish();
+    const upload = (source: LocalSide) => {
+      const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
+      return copyTree({ source, target: side }, output, { always });
+    };
+    if (keepsNames) return await uploadNamed(output, { locations, recursive, follow }, upload);
+    return (await upload(new LocalSide(only, { follow }))).finish();
   }
 
   #print(output: Output, result: PutResult): void {
