@@ -63,6 +63,10 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "AWS_REGION AWS_DEFAULT_REGION": "the region of the other service",
     "AWS_ENDPOINT_URL_S3 AWS_ENDPOINT_URL": "where `s3://BUCKET` is, if not at Amazon",
     AWS_CA_BUNDLE: "a PEM file with the certificate authorities to trust for the other service, instead of the usual ones",
+    "HTTPS_PROXY HTTP_PROXY":
+      "the proxy for an `https://` or `http://` service, as `http://[USER:PASSWORD@]HOST:PORT`. Imports, mirrors, backups and restores use it if a direct connection fails or takes ten seconds. Names in lower case take precedence",
+    NO_PROXY: "domains, addresses and CIDR ranges, separated by commas, that never use the proxy. Neither does localhost",
+    NODE_USE_ENV_PROXY: "`1` uses the proxy without trying a direct connection",
     "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE":
       "the AWS profile that supplies any settings missing from the variables above, and the files that define it",
   },
