@@ -8,8 +8,8 @@ export interface BackupFinding {
 export const RULES_UNKNOWN = "backup-rules-unknown";
 
 /**
- * Some kinds are only notes: versioning with a lifecycle rule protects a backup, a cache may be inexact every night, and many keys
- * may not read a bucket's settings.
+ * Some kinds are only notes: versioning with a lifecycle rule protects a backup, a cache may be inexact every night, and many
+ * keys may not read a bucket's settings.
  */
 export function needsAttention({ kind }: BackupFinding): boolean {
   return kind !== "backup-versioned" && kind !== "backup-inexact" && kind !== RULES_UNKNOWN;

@@ -5,12 +5,9 @@
 import * as v from "valibot";
 
 export const FORMAT = 1;
-export { HEADER_FILE } from "../target/target.ts";
+export { GENERATIONS, HEADER_FILE, LISTS, PACKS } from "../target/target.ts";
 export const HEADER_COPY_FILE = "qdfs-backup-copy.json";
 export const SCRIPT_FILE = "read.py";
-export const GENERATIONS = "generations/";
-export const LISTS = "lists/";
-export const PACKS = "packs/";
 export const LOCKS = "locks/";
 export const DAMAGED = "damaged/";
 

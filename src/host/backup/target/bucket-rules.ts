@@ -3,8 +3,7 @@ import { ignoreFailure, isOperatingFailure } from "../../../core/base/errors.ts"
 import { refusalIn } from "../../../frontends/s3-client/connection.ts";
 import { type RemoteBucket, SETTING_ROOTS } from "../../../frontends/s3-client/remote-bucket.ts";
 import type { XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
-import { GENERATIONS, LISTS, PACKS } from "../format/records.ts";
-import { HEADER_FILE, type TargetRules } from "./target.ts";
+import type { TargetRules } from "./target.ts";
 
 /** What the answers to changes have shown. This counts only if the settings cannot be read. */
 export interface SeenHeaders {
@@ -15,8 +14,9 @@ export interface SeenHeaders {
   expiryDate: boolean;
 }
 
-export async function readRules(bucket: RemoteBucket, prefix: string, seen: SeenHeaders): Promise<TargetRules> {
-  const [isVersioned, hasExpiry] = await Promise.all([readVersioning(bucket), readExpiry(bucket, prefix)]);
+/** `needed` has the prefixes of the keys that a restore needs. */
+export async function readRules(bucket: RemoteBucket, needed: readonly string[], seen: SeenHeaders): Promise<TargetRules> {
+  const [isVersioned, hasExpiry] = await Promise.all([readVersioning(bucket), readExpiry(bucket, needed)]);
   const keepsVersions = isVersioned ?? (seen.deleteMarker || "unknown");
   if (hasExpiry !== undefined || !seen.expiryDate) return { keepsVersions, deletesByAge: hasExpiry ?? "unknown" };
   const mayBeVersioned = isVersioned ?? (seen.versionId || seen.deleteMarker);
@@ -30,12 +30,12 @@ async function readVersioning(bucket: RemoteBucket): Promise<boolean | undefined
 }
 
 /** Whether a rule deletes current files of the backup. Undefined means unknown. */
-async function readExpiry(bucket: RemoteBucket, prefix: string): Promise<boolean | undefined> {
+async function readExpiry(bucket: RemoteBucket, needed: readonly string[]): Promise<boolean | undefined> {
   try {
     // A service that does not know the setting may list the bucket instead, or have rules in a format of its own.
     const setting = await bucket.xml("", [...SETTING_ROOTS.lifecycle, "ListBucketResult"], "lifecycle");
     const rules = setting.all("Rule");
-    if (rules.some((rule) => expiresCurrent(rule) && coversBackup(rule, prefix))) return true;
+    if (rules.some((rule) => expiresCurrent(rule) && coversBackup(rule, needed))) return true;
     return setting.name !== "ListBucketResult" && rules.every((rule) => rule.first("Status")) ? false : undefined;
   } catch (error) {
     if (!isOperatingFailure(error)) throw error;
@@ -50,10 +50,9 @@ function expiresCurrent(rule: XmlNode): boolean {
 }
 
 /** The files of a backup have no tags. They have many sizes, so a filter by size is taken to match. */
-function coversBackup(rule: XmlNode, prefix: string): boolean {
+function coversBackup(rule: XmlNode, needed: readonly string[]): boolean {
   const filters = [rule.first("Filter")?.first("And"), rule.first("Filter"), rule];
   if (filters.some((filter) => filter?.first("Tag")?.textOf("Key"))) return false;
   const covered = filters.map((filter) => filter?.textOf("Prefix")).find(Boolean) ?? "";
-  const needed = [HEADER_FILE, GENERATIONS, LISTS, PACKS].map((name) => prefix + name);
   return needed.some((name) => name.startsWith(covered) || covered.startsWith(name));
 }

@@ -16,7 +16,18 @@ import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml
 import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
 import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";
 import { readRules, type SeenHeaders } from "./bucket-rules.ts";
-import { assertDeletable, type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile, type TargetRules } from "./target.ts";
+import {
+  assertDeletable,
+  type ByteRange,
+  FILE_BYTES_MAX,
+  GENERATIONS,
+  HEADER_FILE,
+  LISTS,
+  PACKS,
+  type Target,
+  type TargetFile,
+  type TargetRules,
+} from "./target.ts";
 
 /** A request may take two minutes, and as long as its body needs on a very slow line. */
 const TIMEOUT_BASE_MS = 2 * 60_000;
@@ -95,7 +106,8 @@ export class BucketTarget implements Target {
   }
 
   rules(): Promise<TargetRules> {
-    return readRules(this.#remote, this.prefix, this.#seen);
+    const needed = [HEADER_FILE, GENERATIONS, LISTS, PACKS].map((name) => this.prefix + name);
+    return readRules(this.#remote, needed, this.#seen);
   }
 
   async #getOnce(name: string, what: string, range: ByteRange | undefined): Promise<Buffer> {

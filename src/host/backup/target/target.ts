@@ -57,3 +57,7 @@ export function assertDeletable(name: string): void {
 
 /** The file that makes a target a backup. */
 export const HEADER_FILE = "qdfs-backup.json";
+/** The folders that a restore needs. */
+export const GENERATIONS = "generations/";
+export const LISTS = "lists/";
+export const PACKS = "packs/";

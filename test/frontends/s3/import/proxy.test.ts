@@ -1,4 +1,4 @@
-/** Requests to another service in an environment with a proxy. The host 0.0.0.0 reaches this machine, but is not exempt as loopback. */
+/** Requests to another service with a proxy. The host 0.0.0.0 reaches this machine, but is not exempt as loopback. */
 import { expect, test } from "bun:test";
 import { once } from "node:events";
 import { createServer } from "node:http";
