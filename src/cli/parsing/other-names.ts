@@ -25,7 +25,12 @@ export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["rsync", "bisync"], use: "`qdfs sync`", note: "it deletes only with --delete" },
   { names: ["move", "moveto", "rename", "ren"], use: "`qdfs mv`" },
   { names: ["delete", "deletefile", "del"], use: "`qdfs rm`", note: "add -r for directories" },
-  { names: ["rmdir", "rmr", "rb"], use: "`qdfs rm -r`", note: "it also deletes what is in the directory" },
+  {
+    names: ["rb"],
+    use: "`qdfs bucket rm`",
+    note: "empty the bucket first with `qdfs rm -r`, which leaves its settings in force",
+  },
+  { names: ["rmdir", "rmr"], use: "`qdfs rm -r`", note: "it also deletes what is in the directory" },
   {
     names: ["undo", "undelete", "revert"],
     use: "`qdfs restore`",

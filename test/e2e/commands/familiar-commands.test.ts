@@ -71,7 +71,7 @@ const MC: readonly Row[] = [
   ["mv --recursive home:/docs home:/papers", 0, "1 file"],
   ["rm --recursive --force home:/papers", 0, "1 file deleted"],
   ["undo home:/papers/a.jpg", 2, "use `qdfs restore`"],
-  ["rb --force home:/papers", 2, "use `qdfs rm -r`"],
+  ["rb --force home:/papers", 2, "use `qdfs bucket rm`"],
   ["link home:/papers/a.jpg", 2, "use `qdfs share`"],
   ["quota set home/papers --size 1GiB", 2, "use `qdfs bucket set NAME --quota SIZE`"],
   ["admin info home", 2, "use `qdfs status`"],
