@@ -44,6 +44,7 @@ const MAY_BE_ABSENT = new Set([
   "MapReply.health",
   "MapReply.lastSeen",
   "MapReply.launch",
+  "MapReply.endpoint",
   "MoveStep.arriving",
   "Mutate.leftOut",
   "Mutate.precondition",
