@@ -52,6 +52,7 @@ import {
 import { accounts } from "./admin/accounts.ts";
 import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
+import { bucketNames } from "./admin/bucket-names.ts";
 import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
 import { type ClockConfirmation, confirmClock } from "./admin/confirm-clock.ts";
 import { confirmRestore } from "./admin/confirm-restore.ts";
@@ -653,6 +654,11 @@ export class Client implements FileClient {
   /** Returns true if all cached settings in the cluster have been dropped. Otherwise they expire within a second (P64). */
   async dropCachedSettings(): Promise<boolean> {
     return await dropCachedSettings(this.cacheGroup, this.map, this.#ports.peers);
+  }
+
+  /** The names of the buckets that may have stored settings, even if their directories are gone. */
+  async bucketNames(): Promise<readonly string[]> {
+    return await bucketNames(this.#ports);
   }
 
   /** The present time by the clocks of the DataNodes. */

@@ -12,6 +12,8 @@ import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from 
 import type { BallotCounter } from "../core/register/counter.ts";
 import type { DataNodeCall } from "../core/wire/calls.ts";
 import type {
+  BucketNamesReply,
+  BucketNamesRequest,
   Chosen,
   ClusterMap,
   ConfirmClockReply,
@@ -37,6 +39,7 @@ import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { reportMissingContent } from "./chunks/missing-content.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
 import type { Repairs } from "./repair/repairs.ts";
+import { bucketNames } from "./replica/bucket-names.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Stripes } from "./stripes/stripes.ts";
 
@@ -202,6 +205,10 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     if (caller?.grant?.prefixes.includes("/") === false)
       return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm a restore"));
     return this.#parts.unconfirmedRestore.confirm();
+  }
+
+  bucketNames({ after }: BucketNamesRequest, caller?: Caller): Promise<BucketNamesReply> {
+    return bucketNames({ store: this.#given.store, replica: this.#parts.replica }, after, caller);
   }
 
   purge(request: PurgeRequest): Promise<PurgeReply> {

@@ -49,6 +49,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   repair: { roles: ADMINS, audit: ({ since }) => (since === 0 ? { what: "repair" } : undefined) },
   confirmRestore: { roles: ADMINS, command: () => "confirm-restore" },
   confirmClock: { roles: ADMINS, command: () => "confirm-clock" },
+  bucketNames: { roles: READERS },
   auditRequests: { roles: ["gateway"] },
   purge: { roles: ADMINS }, // the DataNode audits it itself, because that depends on how far the purge is
 

@@ -2943,6 +2943,17 @@ export interface ConfirmRestoreReply {
   readonly changed: boolean;
 }
 
+/** `after` is the last name of the previous page, or empty. */
+export interface BucketNamesRequest {
+  readonly after: string;
+}
+
+export interface BucketNamesReply {
+  readonly names: readonly string[];
+  /** another page may follow */
+  readonly more: boolean;
+}
+
 export interface PutFileRequest {
   /** in every request, a missing "/" at the beginning is added */
   readonly path: Path;
@@ -3343,6 +3354,8 @@ export interface Messages {
   readonly AuditRequestsReply: AuditRequestsReply;
   readonly ConfirmRestoreRequest: ConfirmRestoreRequest;
   readonly ConfirmRestoreReply: ConfirmRestoreReply;
+  readonly BucketNamesRequest: BucketNamesRequest;
+  readonly BucketNamesReply: BucketNamesReply;
   readonly PutFileRequest: PutFileRequest;
   readonly PutFilePiece: PutFilePiece;
   readonly DeleteFileRequest: DeleteFileRequest;

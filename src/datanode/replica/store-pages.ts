@@ -5,7 +5,7 @@ import { SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Replica } from "./replica.ts";
 
-interface Source {
+export interface Source {
   readonly store: NodeStore;
   readonly replica: Pick<Replica, "readBetweenCommits">;
 }

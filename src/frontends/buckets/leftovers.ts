@@ -14,6 +14,17 @@ import { optionsOf } from "./bucket-options.ts";
 import { type Bucket, Buckets } from "./buckets.ts";
 import { chosenSettings } from "./setting-traits.ts";
 
+/** All leftovers that the client may see. `listed` are the buckets that exist. */
+export async function allLeftovers(
+  client: Client,
+  runtime: Runtime,
+  listed: readonly Bucket[],
+): Promise<readonly LeftoverBucket[]> {
+  const names = new Set(await client.bucketNames());
+  for (const { name } of listed) names.delete(name);
+  return await leftoversAmong(client, runtime, [...names]);
+}
+
 /** Buckets whose settings cannot be read are skipped. With `dryRun`, the directories count as deleted. */
 export async function leftoversAmong(
   client: Client,

@@ -5564,6 +5564,38 @@ function readConfirmRestoreReply(r: StrictReader, outer: number): Message {
 function writeConfirmRestoreReply(w: DirectWriter, m: Message): void {
   if (m.changed != null) w.uint32(8).bool(m.changed);
 }
+function readBucketNamesRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { after: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.after = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeBucketNamesRequest(w: DirectWriter, m: Message): void {
+  if (m.after != null) w.uint32(10).string(m.after);
+}
+function readBucketNamesReply(r: StrictReader, outer: number): Message {
+  const m: Message = { names: [], more: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.names.push(r.string()); break;
+      case 16: m.more = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeBucketNamesReply(w: DirectWriter, m: Message): void {
+  if (m.names != null) for (const value of m.names) w.uint32(10).string(value);
+  if (m.more != null) w.uint32(16).bool(m.more);
+}
 function readPutFileRequest(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", content: NO_BYTES, ifAbsent: false, ifVersion: 0, ifVersionId: "", ack: 0, contentType: "", metadata: {}, modifiedAtMs: 0 };
   while (r.pos < r.len) {
@@ -6137,6 +6169,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   AuditRequestsReply: { read: readAuditRequestsReply, write: writeAuditRequestsReply },
   ConfirmRestoreRequest: { read: readConfirmRestoreRequest, write: writeConfirmRestoreRequest },
   ConfirmRestoreReply: { read: readConfirmRestoreReply, write: writeConfirmRestoreReply },
+  BucketNamesRequest: { read: readBucketNamesRequest, write: writeBucketNamesRequest },
+  BucketNamesReply: { read: readBucketNamesReply, write: writeBucketNamesReply },
   PutFileRequest: { read: readPutFileRequest, write: writePutFileRequest },
   PutFilePiece: { read: readPutFilePiece, write: writePutFilePiece },
   DeleteFileRequest: { read: readDeleteFileRequest, write: writeDeleteFileRequest },

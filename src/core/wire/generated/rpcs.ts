@@ -40,4 +40,5 @@ export const RPCS = {
   confirmClock: { service: "Maintenance", method: "ConfirmClock", request: "ConfirmClockRequest", answer: "ConfirmClockReply" },
   auditRequests: { service: "Maintenance", method: "AuditRequests", request: "AuditedRequests", answer: "AuditRequestsReply" },
   confirmRestore: { service: "Maintenance", method: "ConfirmRestore", request: "ConfirmRestoreRequest", answer: "ConfirmRestoreReply" },
+  bucketNames: { service: "Maintenance", method: "BucketNames", request: "BucketNamesRequest", answer: "BucketNamesReply" },
 } as const;
