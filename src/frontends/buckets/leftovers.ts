@@ -1,4 +1,4 @@
-/** Finds the settings that stay in force after a bucket's directory was deleted or moved, although no listing shows the bucket. */
+/** Finds the settings that stay in force after a bucket's directory was deleted or moved. */
 import type { Client } from "../../client/client.ts";
 import { covers } from "../../core/access/table.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";

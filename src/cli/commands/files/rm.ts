@@ -69,7 +69,7 @@ export class RmCommand extends WriteCommand {
     return await this.withClient(async (client) => {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
       if (await removesEverything(client, wanted, targets, this.recursive).catch(ignoreFailure)) {
-        const { warnOfEmptying } = await import("../../output/deletion-warnings.ts");
+        const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
         await warnOfEmptying(client, output, this, "every file under /, in all buckets");
       }
       return await forEachItem(output, targets, async ({ path }) => {
@@ -134,7 +134,7 @@ export class RmCommand extends WriteCommand {
     const what = report.done + report.failed === 0 ? "directory" : formatFiles(report.done);
     output.notice(`${what} ${this.dryRun ? "would be " : ""}deleted`);
     if (buckets.size > 0)
-      await (await import("../../output/deletion-warnings.ts")).warnOfLeftovers(client, output, this, [...buckets]);
+      await (await import("../../locations/deletion-warnings.ts")).warnOfLeftovers(client, output, this, [...buckets]);
     report.finish();
   }
 }

@@ -15,8 +15,8 @@ import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
+import type { Deletion } from "../../locations/deletion-warnings.ts";
 import { sweptBySync } from "../../locations/top-directory.ts";
-import type { Deletion } from "../../output/deletion-warnings.ts";
 import type { Output } from "../../output/output.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
 
@@ -163,14 +163,14 @@ async function warnBefore(client: Client, output: Output, deletion: Deletion, sw
   if (swept.length === 0) return;
   const names = swept.slice(0, NAMES_SHOWN_MAX).map(({ location }) => location);
   const more = swept.length > names.length ? ` and ${swept.length - names.length} more` : "";
-  const { warnOfEmptying } = await import("../../output/deletion-warnings.ts");
+  const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
   await warnOfEmptying(client, output, deletion, `from the top directory what the source lacks: ${names.join(", ")}${more}`);
 }
 
 async function warnAfter(client: Client, output: Output, deletion: Deletion, swept: readonly TreeItem[]): Promise<void> {
   const buckets = swept.filter(({ kind }) => kind === "directory").map(({ name }) => name);
   if (buckets.length === 0) return;
-  await (await import("../../output/deletion-warnings.ts")).warnOfLeftovers(client, output, deletion, buckets);
+  await (await import("../../locations/deletion-warnings.ts")).warnOfLeftovers(client, output, deletion, buckets);
 }
 
 function spellingsOf(text: string, location: Location | undefined): readonly string[] {

@@ -1,5 +1,5 @@
 /** The warnings of commands that delete whole buckets. They never prompt, and never make the command fail. */
-import { realRuntime } from "../../adapters/runtime/runtime.ts";
+
 import type { Client } from "../../client/connect.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
@@ -11,11 +11,12 @@ import { isoTime } from "../../core/base/units.ts";
 import { describeLeftover, leftoverRemedies } from "../../core/bucket-settings/leftover.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { leftoversAmong, mayReadSettings } from "../../frontends/buckets/leftovers.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
-import { type ClusterChoice, sameClusterFlags } from "../locations/same-cluster.ts";
-import type { Output } from "./output.ts";
+import type { Output } from "../output/output.ts";
+import { type ClusterChoice, sameClusterFlags } from "./same-cluster.ts";
 
 /** The longest wait for the slowest clock of the DataNodes. */
 const CLOCK_WAIT_MS_MAX = 1_000;
@@ -46,7 +47,7 @@ export async function warnOfLeftovers(
   deletion: Deletion,
   names: readonly string[],
 ): Promise<void> {
-  for (const leftover of await leftoversAmong(client, realRuntime("quiet"), names, deletion.dryRun)) {
+  for (const leftover of await leftoversAmong(client, await quietRuntime(), names, deletion.dryRun)) {
     const fix = leftoverRemedies(leftover, sameClusterFlags(deletion));
     const lines = [`warning: ${describeLeftover(leftover, deletion.dryRun)}`, ...fix];
     output.warning(lines.join("\n  "), { bucket: leftover.name, leftSettings: leftover.settings, fix });
@@ -54,7 +55,7 @@ export async function warnOfLeftovers(
 }
 
 async function checkTrash(client: Client): Promise<{ readonly withoutTrash: readonly string[]; readonly isComplete: boolean }> {
-  const buckets = new Buckets(client, realRuntime("quiet"));
+  const buckets = new Buckets(client, await quietRuntime());
   const hasTrash = async (name: string): Promise<boolean> => {
     const { hasNoTrash, versioned = [], keep } = (await buckets.readSettings(name)) ?? {};
     if (statusOf(versioned) === "Enabled" || isKeeping(keep, client.timeMs())) return true;
@@ -77,6 +78,10 @@ async function checkTrash(client: Client): Promise<{ readonly withoutTrash: read
 async function timeBeforeChanges(client: Client): Promise<string> {
   const { slowestMs, fastestMs } = await client.clocks();
   const waitMs = Math.min(fastestMs - slowestMs, CLOCK_WAIT_MS_MAX);
-  await sleep(realRuntime("quiet").timers, waitMs + 1);
+  await sleep((await quietRuntime()).timers, waitMs + 1);
   return `${isoTime(slowestMs + waitMs)}`;
+}
+
+async function quietRuntime(): Promise<Runtime> {
+  return (await import("../../adapters/runtime/runtime.ts")).realRuntime("quiet");
 }
