@@ -1,5 +1,6 @@
 /** Runs `qdfs restore-backup --from` and `--activate`, and prints their progress and results. */
-import { Exit, QdfsError } from "../../core/base/errors.ts";
+
+import { codeOf, Exit, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT, typedName } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
@@ -7,8 +8,10 @@ import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { andList, oneLine } from "../../core/base/text.ts";
 import { formatCount, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import { finishingCommand } from "../../core/doctor/restores.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { countPaused, hasPausedRules } from "../../frontends/buckets/paused-rules.ts";
+import { changeRestoreRecord, readRestoreRecord } from "../../frontends/buckets/restore-record.ts";
 import type { Administrator } from "../../frontends/s3/provision.ts";
 import { numberOf } from "../../host/backup/format/records.ts";
 import { type RestoreOptions, type RestoreResult, restoreStore } from "../../host/backup/restore/restore.ts";
@@ -74,7 +77,21 @@ export async function runActivation(admin: Administrator, path: Path, dryRun: bo
       `${oneLine(bucket.name)}: ${dryRun ? "would activate" : "activated"} ${rules}`,
     );
   }
+  if (path === ROOT) await takeOver(admin, dryRun, output);
   return Exit.DONE;
+}
+
+/** A store with an unfinished restore stays a replacement store, so that the rest is restored by the same rules. */
+async function takeOver({ client }: Administrator, dryRun: boolean, output: Output): Promise<void> {
+  try {
+    const { unfinished } = await readRestoreRecord(client);
+    for (const restore of unfinished)
+      output.warning(`a restore has not finished. Run \`${finishingCommand(restore)}\`, and then --activate again`, {});
+    if (unfinished.length === 0 && !dryRun) await changeRestoreRecord(client, () => ({ hasTakenOver: true }));
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    output.warning("restores treat this store as a replacement until an administrator runs --activate or --adopt", {});
+  }
 }
 
 function throwAsQdfsError(error: unknown): never {

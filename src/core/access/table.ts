@@ -14,6 +14,7 @@ import {
   isPolicy,
   isWebhook,
   PROVISIONED,
+  RESTORES,
   USERS,
 } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
@@ -277,8 +278,8 @@ export function covers({ name: caller, role, prefixes, policies }: Grant, name: 
   // Only S3 keys have the right `policies`, so a token that happens to have the account's name is not let in.
   if (isAboutUsers(name)) return ["admin", ...SERVERS].includes(role) || (caller === USERS_ACCOUNT && policies === true);
   if (role === "gateway" && isWebhook(name)) return true;
-  // Its digests would let a reader try out guesses at the secrets of users.
-  if (name === PROVISIONED) return ["admin", ...SERVERS].includes(role);
+  // Their digests would let a reader try out guesses at the secrets of users.
+  if (name === PROVISIONED || name === RESTORES) return ["admin", ...SERVERS].includes(role);
   if (name === ACCESS_KEYS) return role === "datanode" || role === "supernode";
   const file = guardedPath(name);
   return prefixes.some((prefix) => prefix === "/" || isAtOrBelow(file, prefix));

@@ -23,6 +23,7 @@
  *     webhook __record_format  the format of the records for the webhooks that MinIO's variables define
  *     webhook __sign_ins       who has signed in lately through an OpenID Connect provider
  *     webhook __provisioned    the digests of what provisioning files have declared
+ *     webhook __restores       what has been restored from the backup of another cluster
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { isOperatingFailure, QdfsError } from "./errors.ts";
@@ -42,6 +43,7 @@ export const BACKUP_RUNS: Path = "webhook __backup_runs";
 export const BACKUP_COUNTERS: Path = "webhook __backup_counters";
 export const BACKUP_SCHEDULE: Path = "webhook __backup_timer";
 export const PROVISIONED: Path = "webhook __provisioned";
+export const RESTORES: Path = "webhook __restores";
 export const WEBHOOK_FORMAT: Path = "webhook __record_format";
 /** It is named like a webhook so that older servers store it, but it has the access rules of USERS. */
 export const SIGN_INS: Path = "webhook __sign_ins";

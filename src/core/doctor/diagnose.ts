@@ -13,11 +13,11 @@ import { httpsFindings } from "./https.ts";
 import { leftOutFindings, movedBucketFindings } from "./migration-findings.ts";
 import { mirrorFindings } from "./mirrors.ts";
 import type { Observations } from "./observations.ts";
-import { pausedRuleFindings } from "./paused-rules.ts";
 import { policyFindings } from "./policies.ts";
 import { providerFindings } from "./providers.ts";
 import { provisionFindings } from "./provisioning.ts";
 import { quotaFindings, unboundRuleFindings } from "./quotas.ts";
+import { pausedRuleFindings, unfinishedRestoreFindings } from "./restores.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
@@ -50,6 +50,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     quotaFindings,
     unboundRuleFindings,
     windowFindings,
+    unfinishedRestoreFindings,
     pausedRuleFindings,
     bucketNameFindings,
     webhookFindings,

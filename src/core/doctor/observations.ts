@@ -126,6 +126,7 @@ export interface Observations {
     | undefined;
   /** The restored buckets whose lifecycle rules or notifications are paused. Undefined: they were not checked. */
   readonly withPausedRules?: readonly string[] | undefined;
+  readonly unfinishedRestores?: readonly UnfinishedRestore[] | undefined;
   /** Buckets with their own `--keep` (buckets/keeping.ts). Undefined: they were not checked. */
   readonly keeping?: readonly KeepingBucket[] | undefined;
   /** Rules that do not bind all writers (buckets/unbound-rules.ts). Undefined: they were not checked. */
@@ -202,3 +203,11 @@ export interface ProvisionDrift {
   /** The rights and rules that a file has dropped and that are still in force, each with the line that ends it. */
   readonly dropped: readonly string[];
 }
+
+export type UnfinishedRestore = {
+  /** The part of the backup that was selected. */
+  readonly path: string;
+  /** The backup's address, followed by the flags that are needed to reach it. */
+  readonly from: string[];
+  readonly generation: number;
+};

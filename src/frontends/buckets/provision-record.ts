@@ -58,6 +58,10 @@ export function provisionRegister(client: Client): StoredValue<ProvisionRecord> 
   return new StoredValue(client, PROVISIONED, json(Stored, "the record of the provisioning file"));
 }
 
+export function isProvisionRecord(value: unknown): value is ProvisionRecord {
+  return v.is(Stored, value);
+}
+
 export function emptyRecord(salt: string): ProvisionRecord {
   return { salt, holder: "", renewedAtMs: 0, fields: {}, servers: [], begun: [], file: "", entries: [] };
 }

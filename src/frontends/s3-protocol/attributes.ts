@@ -270,9 +270,17 @@ export function headersOf(
 
 /** The user metadata as S3 shows it. */
 export function metadataOf(version: FileVersion): FileVersion["metadata"] {
-  // Files that were not written through S3 have no stored ETag. rclone and s3fs look for their time in the metadata.
-  const modifiedAtMs = version.headers.etag === undefined ? modifiedBefore(version) : undefined;
+  const modifiedAtMs = nativeModifiedAtMs(version);
   return { ...(modifiedAtMs !== undefined && { mtime: String(modifiedAtMs / 1_000) }), ...version.metadata };
+}
+
+/** The mtime of a file that was not written through S3. rclone and s3fs look for it in the metadata. */
+function nativeModifiedAtMs(version: FileVersion): number | undefined {
+  const { headers, checksum, modifiedAtMs } = version;
+  if (headers.etag === undefined) return modifiedBefore(version);
+  // A restore stores the ETag that `etagOf` had derived, and the time of the original write.
+  const writtenAt = headers.etag.startsWith(`${checksum.replace("xxh3:", "")}-`) ? originIn(headers)?.modifiedAt : undefined;
+  return writtenAt ? modifiedBefore({ modifiedAtMs, writtenAtMs: Date.parse(writtenAt) }) : undefined;
 }
 
 /** The headers of a 304. They tell a cache which version is still valid, and for how long. */

@@ -56,13 +56,15 @@ export interface ProvisionedState {
   readonly buckets: ReadonlyMap<string, { readonly hasPolicyOfFile: boolean }>;
   /** Whether this holds for all users, groups, policies and service accounts. */
   readonly hasAllUsers: boolean;
+  /** Whether each field of the entry has its default, or a value that a file has given it. */
+  isDeclared(entry: Entry): boolean;
   /** Whether the last file that has named this entry has declared it absent. */
   isAbsent(entry: Entry): boolean;
 }
 
 export async function readProvisioned(client: Client, runtime: Runtime): Promise<ProvisionedState> {
   const record = (await provisionRegister(client).read())?.value;
-  if (record === undefined) return { buckets: new Map(), hasAllUsers: false, isAbsent: () => false };
+  if (record === undefined) return { buckets: new Map(), hasAllUsers: false, isDeclared: () => false, isAbsent: () => false };
   const isDeclared = (entry: Entry): boolean =>
     [...fieldsOf(entry)].every(
       ([field, value]) =>
@@ -86,6 +88,7 @@ export async function readProvisioned(client: Client, runtime: Runtime): Promise
   return {
     buckets: new Map(buckets.map(({ entry }) => [entry.name, { hasPolicyOfFile: isDeclared(entry) }])),
     hasAllUsers: unadopted === undefined && entries.length > 0 && entries.every(isDeclared),
+    isDeclared,
     isAbsent: ({ kind, name }) => standingOf(record, claimOf(record, kind, name, "absent", true)) === "latest",
   };
 }

@@ -164,27 +164,6 @@ test.each(LONG ? [false, true] : [true])(
   },
 );
 
-test("a restore keeps the users and settings that somebody has changed after the file", async () => {
-  await using lost = await startProvisioned();
-  await using used = await startProvisioned();
-  await lost.start(file("5GiB", WITH_BERT));
-  await used.start(file());
-  const own = await used.users.setSecret("anna");
-  await used.buckets.change("abc", () => ({ quotaBytes: 2 ** 33 }), "test");
-  expect(await used.restore(await lost.save())).toMatchObject({ buckets: 0, users: 0 });
-  expect([await quotaOf(used), await used.status(own, "GET", "/abc")]).toEqual(["8GiB", 200]);
-});
-
-test("a restore into a store with files keeps the declared settings of an empty bucket", async () => {
-  await using lost = await startProvisioned();
-  await using used = await startProvisioned();
-  await lost.start(file("5GiB"));
-  await used.start(file("1GiB", "[buckets.busy]"));
-  await Promise.all([lost.ok("PUT", "/abc/a", "saved"), used.ok("PUT", "/busy/a", "x")]);
-  expect(await used.restore(await lost.save(), { path: "/abc/a" })).toMatchObject({ buckets: 0, files: 1 });
-  expect(await quotaOf(used)).toBe("1GiB");
-});
-
 test("neither a failed run, a file that leaves a field out, nor many other files make a start undo a later change", async () => {
   await using store = await startProvisioned();
   {

@@ -564,21 +564,17 @@ const RESTORE = [
     bug(
       "own-settings-replaced",
       "the saved settings replace those that somebody has chosen",
-      edit("settings/plan-buckets", "(hasNoSettings || isDeclared)", "true"),
+      edit("settings/plan-buckets", 'chosenBy === "nobody"', "true"),
     ),
     bug(
       "used-bucket-replaced",
       "a bucket with files gets the saved settings",
-      edit(
-        "settings/plan-buckets",
-        "isBlank && !(await buckets.hasVersions(",
-        "isBlank && !(false && await buckets.hasVersions(",
-      ),
+      edit("settings/plan-buckets", "if (await isEmpty(buckets, pair)) return rules", "if (true) return rules"),
     ),
     bug(
       "own-policy-replaced",
       "a bucket with a policy of its own counts as blank",
-      edit("settings/plan-buckets", "(policy === undefined || policy.text === wanted.policy?.text)", "true"),
+      edit("settings/plan-buckets", "(policy === undefined || hasSavedPolicy)", "true"),
     ),
     bug(
       "own-policy-removed",
@@ -589,7 +585,7 @@ const RESTORE = [
       "existing-bucket-gets-the-policy",
       "the saved policy replaces that of an existing bucket",
       edit("settings/restore-buckets", "if (!isNew && !(own?.text", "if (false && !(own?.text"),
-      edit("settings/restore-buckets", "if (author === undefined && !isNew) continue;", ""),
+      edit("settings/restore-buckets", "if (author === undefined && !isNew) return undefined;", ""),
     ),
     bug(
       "new-settings-overwritten",
@@ -621,21 +617,16 @@ const RESTORE = [
       edit("settings/restore-buckets", "ifVersion: storedId(declared.stored),", ""),
     ),
   ]),
-  ...foundBy("cli/provisioning/start", [
+  ...foundBy("host/backup/restore/replacement", [
     bug(
       "changed-users-replaced",
       "the saved users replace users that somebody has changed",
-      edit(
-        "restore/restore",
-        "const replacesDeclared = isNewStore && found.provisioned.hasAllUsers;",
-        "const replacesDeclared = true;",
-      ),
-      edit("restore/restore", "options.users ?? isNewStore", "options.users ?? true"),
+      edit("settings/declared-users", "rules.mayYield(entry)", "true"),
     ),
     bug(
       "declared-bucket-replaced-in-use",
       "the saved settings replace declared ones in a store that is in use",
-      edit("restore/restore", "&& (isUnusedStore || (!isSameStore && (await isInterrupted(found))))", ""),
+      edit("settings/plan-buckets", "&& rules.isUnusedStore", ""),
     ),
   ]),
 ];

@@ -21,10 +21,11 @@ export class RestoreBackupCommand extends WriteCommand {
       --overwrite. After an interruption, the same command continues. If the backup is damaged, the command restores all that is
       intact, names the rest, and fails.
 
-      New buckets get their saved settings and policies, and existing ones keep their own. A store that has never been used also
-      gets the saved users and S3 keys, except the root key. The lifecycle rules and notifications of new buckets stay paused
-      until you run the command with --activate. If the destination allows wider access than the saved store did, or lacks its
-      encryption or object lock, nothing is restored unless you add --accept-wider-access. See docs/operations/backup.md.
+      New buckets get their saved settings and policies. A store that replaces the saved one also gets the saved users and S3
+      keys, except the root key, and its empty buckets and declared users yield to the saved ones. Other buckets and users stay as
+      they are. Restored lifecycle rules and notifications stay paused until you run the command with --activate. If the
+      destination allows wider access than the saved store did, or lacks its encryption or object lock, nothing is restored unless
+      you add --accept-wider-access. See docs/operations/backup.md.
 
       With --data, PATH is a file that \`qdfs backup FILE\` has written. Such a file holds only the state of a SuperNode. It is
       restored into an empty directory. On its first start, the new SuperNode asks the DataNodes for their newest map (\`qdfs
@@ -116,6 +117,7 @@ export class RestoreBackupCommand extends WriteCommand {
       users,
       acceptWiderAccess,
       dryRun,
+      targetFlags: profile === undefined ? [] : ["--profile", profile],
     };
     const [{ locateTarget }, { Backup }, { chooseGeneration }] = await Promise.all([
       import("../../transfers/backup-target.ts"),

@@ -1,4 +1,5 @@
 /** Examines buckets, policies, users and webhooks, for `qdfs doctor` and the overview of the web console. */
+
 import type { Client } from "../../../client/client.ts";
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
@@ -15,6 +16,7 @@ import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
 import { provisionProblems } from "../../buckets/provision-record.ts";
 import { publicAcls } from "../../buckets/public-acls.ts";
 import { purgeableBytes } from "../../buckets/purgeable.ts";
+import { unfinishedRestores } from "../../buckets/restore-record.ts";
 import { unboundRulesOf } from "../../buckets/unbound-rules.ts";
 import { endedAllows } from "../../iam/ended-allows.ts";
 import { lapsedPolicies } from "../../iam/policy/authors.ts";
@@ -49,6 +51,7 @@ export async function examineSettings(
     partialQuotas: await partialQuotas(client, runtime),
     policyWarnings: await storedPolicyWarnings(client, runtime),
     withPausedRules: await bucketsWithPausedRules(client, runtime),
+    unfinishedRestores: await unfinishedRestores(client),
     withLeftOut: buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name),
     unboundRules: buckets?.flatMap(unboundRulesOf),
     movedWithAcls: await movedWithAcls(client, runtime),

@@ -1,28 +1,30 @@
 /** What the owner of a store must know before a restore writes anything. */
+
 import { QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { SecurityMode } from "../../../core/wire/messages.ts";
 import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
 import { subjectsNamedIn } from "../../../frontends/iam/provider-roles.ts";
-import type { ProviderSummary } from "../../../frontends/iam/users/model.ts";
+import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
 import { indexOf, isSameValue, NOUNS } from "../../provisioning/entries.ts";
 import { userEntries } from "../../provisioning/stored-entries.ts";
 import { type Generation, numberOf } from "../format/records.ts";
-import { type IdentityPlan, providersIn, removedIn, secretsByName, usersIn } from "../settings/identities.ts";
+import { type IdentityPlan, providersIn, secretsByName, usersIn } from "../settings/identities.ts";
 import { newReaders } from "../settings/new-readers.ts";
 import type { Placement } from "../settings/placement.ts";
 import type { BucketPlan, Stores } from "../settings/plan-buckets.ts";
+import type { UserHistory } from "../settings/user-history.ts";
 import type { FileEvents } from "./restore-files.ts";
 import { selects } from "./selection.ts";
+import type { Situation } from "./situation.ts";
 
 const NAMES_SHOWN_MAX = 5;
-
-type Situation = Readonly<Record<"withUsers" | "isSameStore", boolean>>;
 
 /** The reasons for which a restore is refused without --accept-wider-access. */
 export function lostProtection(
   stores: Stores,
+  usersAfter: Users,
   plans: readonly BucketPlan[],
   placement: Placement,
   { withUsers, isSameStore }: Situation,
@@ -34,19 +36,19 @@ export function lostProtection(
   if (saved.isEncrypted && !present.isEncrypted)
     losses.push("the saved store was encrypted, and this one is not (see --encrypt)");
   const inForce = withUsers ? [present, saved] : [present];
-  const readers = new Set(inForce.flatMap((one) => newReaders(one, inForce.flatMap(providersIn), placement, client.timeMs())));
+  const keys = inForce.flatMap((one) => one.keys);
+  const readers = new Set(newReaders(usersAfter, keys, inForce.flatMap(providersIn), placement, client.timeMs()));
   if (readers.size > 0)
     losses.push(
       `the rights of ${someOf([...readers])} let them read files in ${JSON.stringify(placement.to)} that they may not read in ${JSON.stringify(placement.from)}`,
     );
-  const strangers = isSameStore ? [] : strangersIn(stores);
+  const strangers = new Set(isSameStore ? [] : strangersIn(stores, usersAfter));
   for (const { name, isNew, policy } of plans) {
     if (!isNew || policy === undefined) continue;
     const favoring = parsePolicy(policy.text, name).statements.filter((one) => (one.effect === "Allow") !== one.isNotPrincipal);
     const subjects = providersOnlyIn(present, saved).flatMap((provider) => subjectsNamedIn(policy.text, provider.name));
-    const namesakes = [...strangers, ...(isSameStore ? [] : subjects)].filter((stranger) =>
-      favoring.some(({ principals }) => principals.has(stranger)),
-    );
+    const named = new Set(favoring.flatMap(({ principals }) => [...principals]));
+    const namesakes = [...named].filter((one) => strangers.has(one) || (!isSameStore && subjects.includes(one)));
     if (namesakes.length > 0)
       losses.push(
         `the policy of the bucket ${JSON.stringify(name)} names ${someOf(namesakes)}, who is somebody else in this store`,
@@ -56,9 +58,23 @@ export function lostProtection(
 }
 
 /** The names of the store's users and keys that the backup lacks, or has with another secret. */
-function strangersIn({ saved, present }: Stores): readonly string[] {
+function strangersIn({ saved, present }: Stores, usersAfter: Users): readonly string[] {
   const secrets = secretsByName(saved);
-  return [...secretsByName(present)].flatMap(([name, secret]) => (secrets.get(name) === secret ? [] : name));
+  const isUnusable = (name: string) => (usersAfter.users.get(name) ?? usersAfter.serviceAccounts.get(name))?.needsSecret;
+  return [...secretsByName(present, usersAfter)].flatMap(([name, secret]) =>
+    secrets.get(name) === (isUnusable(name) ? "" : secret) ? [] : name,
+  );
+}
+
+/** More such reasons: the credentials of a replacement store that the saved store had revoked. */
+export function revokedCredentials({ client, present }: Stores, usersAfter: Users, history: UserHistory): readonly string[] {
+  const [users, keys] = [history.revokedUsers(usersAfter, client.timeMs()), history.revokedKeys(present.keys)];
+  const what = (names: readonly string[]): string =>
+    `this store accepts a secret of ${someOf(names)} that the saved store did not`;
+  return [
+    users.length > 0 && `${what(users)} (remove each with \`qdfs user rm NAME\`, and restore with --users)`,
+    keys.length > 0 && `${what(keys)} (revoke each with \`qdfs key revoke NAME\`)`,
+  ].filter((text) => text !== false);
 }
 
 /** With another issuer, a provider of the same name has other people. */
@@ -69,10 +85,12 @@ function providersOnlyIn(one: Stores["saved"], other: Stores["saved"]): readonly
 }
 
 export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Placement): readonly string[] {
-  return plans.flatMap(({ name, isNew, settings, differences }) => {
+  return plans.flatMap(({ name, isNew, settings, differences, replaced }) => {
     const subject = `the bucket ${JSON.stringify(name)}`;
     if (differences.length > 0)
       return `${subject} keeps its own settings, which differ from the saved ones in ${andList(differences)}`;
+    if (replaced.length > 0)
+      return `${subject} is empty, so the saved settings replace its own, which differ in ${andList(replaced)}`;
     const hasLockedCopies = isNew && from !== to && settings.objectLock !== undefined;
     return hasLockedCopies ? `${subject} gets object lock, and the copies of locked objects are locked too` : [];
   });
@@ -89,6 +107,7 @@ export function webhookWarnings({ saved, present }: Stores, plans: readonly Buck
 
 export function identityWarnings(
   stores: Stores,
+  usersAfter: Users,
   { keys, added, leftOut }: IdentityPlan,
   { withUsers, isSameStore }: Situation,
 ): readonly string[] {
@@ -97,7 +116,7 @@ export function identityWarnings(
   const roots = saved.rootKeys
     .map(({ accessKey }) => accessKey)
     .filter((key) => !present.rootKeys.some((own) => own.accessKey === key));
-  const strangers = isSameStore ? [] : strangersIn(stores);
+  const strangers = isSameStore ? [] : strangersIn(stores, usersAfter);
   const ownProviders = isSameStore ? [] : providersOnlyIn(present, saved).map(({ name }) => name);
   return [
     withUsers &&
@@ -146,18 +165,17 @@ function someOf(names: readonly string[]): string {
 
 /** Names what the backup changes about the store's provisioning file, such as a secret that was replaced after a theft. */
 export function provisionWarnings(
-  { saved, present, provisioned }: Stores,
+  { present, provisioned }: Stores,
+  usersAfter: Users,
   plans: readonly BucketPlan[],
-  { withUsers, replacesDeclared }: { readonly withUsers: boolean; readonly replacesDeclared: boolean },
 ): readonly string[] {
-  const find = indexOf(withUsers ? userEntries(usersIn(present)) : []);
-  const identities = (withUsers ? userEntries(usersIn(saved)) : []).filter((entry) => {
-    const own = find(entry.kind, entry.name);
-    return own === undefined ? provisioned.isAbsent(entry) : replacesDeclared && !isSameValue(own, entry);
+  const [before, after] = [userEntries(usersIn(present)), userEntries(usersAfter)];
+  const [findBefore, findAfter] = [indexOf(before), indexOf(after)];
+  const identities = after.filter((entry) => {
+    const own = findBefore(entry.kind, entry.name);
+    return own === undefined ? provisioned.isAbsent(entry) : provisioned.isDeclared(own) && !isSameValue(own, entry);
   });
-  const removed = (replacesDeclared ? removedIn(saved) : []).flatMap(
-    (name) => find("users", name) ?? find("service-accounts", name) ?? [],
-  );
+  const removed = before.filter((entry) => findAfter(entry.kind, entry.name) === undefined && provisioned.isDeclared(entry));
   const names = [
     ...[...identities, ...removed].map(({ kind, name }) => `the ${NOUNS[kind]} ${name}`),
     ...plans.filter((plan) => plan.replacesDeclared).map(({ name }) => `the bucket ${name}`),

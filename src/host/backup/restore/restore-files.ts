@@ -1,4 +1,5 @@
 /** Writes saved files into a store, many at a time. Every write is conditional, so no other writer loses anything. */
+
 import type { Client } from "../../../client/client.ts";
 import type { VersionId } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
@@ -14,6 +15,7 @@ import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Version } from "../../../core/wire/messages.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
+import { Windows } from "../../../frontends/buckets/windows.ts";
 import { damageOf } from "../../../frontends/past/readable.ts";
 import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, ListReference, SavedVersion } from "../format/records.ts";
@@ -69,6 +71,11 @@ export interface FileJob extends Source {
   readonly buckets: ReadonlyMap<string, BucketSettings>;
   /** The destination has no files, not even deleted ones, so a first attempt need not read before it writes. */
   readonly isEmpty: boolean;
+  /** The buckets whose files are left out. */
+  readonly refused: ReadonlySet<string>;
+  /** In a replacement store, versions keep their dates, and a file whose old versions cannot return is a failure. */
+  readonly isReplacement: boolean;
+  readonly by: string;
   readonly overwrite: boolean;
   readonly dryRun: boolean;
   readonly events: FileEvents;
@@ -78,6 +85,7 @@ export class FileRestore {
   readonly #job: FileJob;
   readonly #pieces: PieceReader;
   readonly #counts: FileCounts = { files: 0, versions: 0, sizeBytes: 0, unchanged: 0, differing: 0, skippedVersions: 0 };
+  readonly #closedWindows = new Map<string, Promise<unknown>>();
 
   constructor(job: FileJob) {
     this.#job = job;
@@ -115,7 +123,7 @@ export class FileRestore {
       events.fail(`the files from ${JSON.stringify(first)} to ${JSON.stringify(last)}`, error);
     const collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
     const weigh = ({ versions }: Line): number => Math.min(bytesOf(versions), STREAM_BYTES);
-    const lines = this.#pieces.planning(selectedLines(this.#job, placement.from, onDamage));
+    const lines = this.#pieces.planning(this.#acceptedLines(onDamage));
     await inParallel(lines, BOUNDS, weigh, async (line) => {
       const path = placed(placement, line.path);
       collector.moved(GARBAGE_BYTES);
@@ -134,6 +142,21 @@ export class FileRestore {
     return this.#counts;
   }
 
+  async *#acceptedLines(onDamage: (list: ListReference, error: QdfsError) => void): AsyncGenerator<Line> {
+    const { placement, refused } = this.#job;
+    for await (const line of selectedLines(this.#job, placement.from, onDamage))
+      if (!refused.has(bucketIn(placed(placement, line.path)))) yield line;
+  }
+
+  /** A version with an old date changes the past of a bucket with `--keep`. The restore opens the window again at its end. */
+  async #closeWindow(path: Path): Promise<void> {
+    if (this.#settings(path).keep?.sinceMs === undefined) return;
+    const { client, runtime, by } = this.#job;
+    const name = bucketIn(path);
+    if (!this.#closedWindows.has(name)) this.#closedWindows.set(name, new Windows(client, runtime).close(name, by));
+    await this.#closedWindows.get(name);
+  }
+
   #stored(path: Path): Promise<readonly Version[]> {
     return Array.fromAsync(storedVersions(this.#job, path));
   }
@@ -143,12 +166,16 @@ export class FileRestore {
   }
 
   #plan(line: Line, path: Path, stored: readonly Version[]): FilePlan {
-    return planFile(line, stored, this.#settings(path), this.#job.overwrite, this.#job.client.timeMs());
+    const { client, overwrite, isReplacement } = this.#job;
+    const settings = this.#settings(path);
+    const mayCloseWindow = isReplacement && settings.keep?.isOwn;
+    return planFile(line, stored, mayCloseWindow ? { ...settings, keep: undefined } : settings, overwrite, client.timeMs());
   }
 
   async #restore(line: Line, path: Path, stored: readonly Version[]): Promise<void> {
     const { events, dryRun } = this.#job;
     const { repair, difference, skippedVersions, ...plan } = this.#plan(line, path, stored);
+    if (difference === undefined) this.#requireHistory(path, skippedVersions);
     const isDamaged = repair !== undefined && (await this.#damageOf(path, stored[0])) !== undefined;
     const steps = isDamaged ? [repair] : plan.steps;
     assert(difference === undefined || steps.length === 0, "a file that is reported as left alone is not written");
@@ -184,6 +211,13 @@ export class FileRestore {
     }
   }
 
+  #requireHistory(path: Path, skippedVersions: number): void {
+    const { isReplacement, overwrite } = this.#job;
+    if (skippedVersions === 0 || !isReplacement || overwrite || isMarker(path)) return;
+    const why = "the file was written before its restore, so its old versions cannot return below it";
+    throw new QdfsError("ALREADY_EXISTS", `${why}; add --into to restore them elsewhere, or --overwrite to go on without them`);
+  }
+
   async #damageOf(path: Path, top: Pick<VersionId, "version"> | undefined): Promise<string | undefined> {
     try {
       return top && (await damageOf(this.#job.client, path, top.version));
@@ -202,6 +236,7 @@ export class FileRestore {
       ifVersion: top,
       ifAbsent: top === undefined,
     };
+    if (keepsTime) await this.#closeWindow(path);
     if (kind === "deleted") return await client.remove(path, { ...options, always: true });
     const headers = () => headersOf(version, this.#settings(path));
     const attributes = { kind, contentType, metadata, modifiedAtMs, modifiedNs, mode, owner, headers };

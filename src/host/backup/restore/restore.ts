@@ -3,37 +3,50 @@
  * policies and bucket settings, and files last, so that no file is ever less protected than it will be in the end.
  */
 
-import type { Client } from "../../../client/client.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { isMarker, markerOf } from "../../../core/base/register-name.ts";
-import type { Runtime } from "../../../core/ports.ts";
+import type { UnfinishedRestore } from "../../../core/doctor/observations.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { hasPausedRules } from "../../../frontends/buckets/paused-rules.ts";
-import { readSnapshot } from "../../../frontends/iam/users/account.ts";
+import { changeRestoreRecord } from "../../../frontends/buckets/restore-record.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { readProvisioned } from "../../provisioning/compare.ts";
-import { completeNames } from "../settings/complete-names.ts";
-import { type IdentityPlan, planIdentities, restoreIdentities, usersIn, withoutDeclaredUsers } from "../settings/identities.ts";
+import { numberOf } from "../format/records.ts";
+import { type IdentityPlan, planIdentities, restoreIdentities, usersIn } from "../settings/identities.ts";
 import { bucketIn, type Placement } from "../settings/placement.ts";
 import { type BucketPlan, planBucket, type Stores } from "../settings/plan-buckets.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import { openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
-import { parseSavedSettings } from "../settings/saved-settings.ts";
-import { bucketWarnings, identityWarnings, lostProtection, provisionWarnings, reportGaps, webhookWarnings } from "./findings.ts";
+import { restoreProvisionRecord } from "../settings/saved-record.ts";
+import { parseSavedSettings, type SavedSettings } from "../settings/saved-settings.ts";
+import { UserHistory, withRestoredUsers } from "../settings/user-history.ts";
+import {
+  bucketWarnings,
+  identityWarnings,
+  lostProtection,
+  provisionWarnings,
+  reportGaps,
+  revokedCredentials,
+  webhookWarnings,
+} from "./findings.ts";
 import { type FileCounts, type FileEvents, FileRestore } from "./restore-files.ts";
 import { hasLines, placementOf, type Source } from "./selection.ts";
+import { hasFiles, type Situation, situationOf } from "./situation.ts";
+import { recordUnfinished } from "./take-over.ts";
 
 export interface RestoreOptions {
   /** A file or a directory of the backup. The default is everything. */
   readonly path?: Path | undefined;
   readonly into?: Path | undefined;
   readonly overwrite?: boolean | undefined;
-  /** Whether keys and users are restored. By default, only a store that has never been used gets them. */
+  /** Whether keys and users are restored. For the default, see situation.ts. */
   readonly users?: boolean | undefined;
   readonly acceptWiderAccess?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
+  /** The flags that are needed to reach the backup, for the command that finishes an interrupted restore. */
+  readonly targetFlags?: readonly string[] | undefined;
 }
 
 export interface RestoreEvents extends FileEvents {
@@ -59,36 +72,26 @@ export async function restoreStore(
   options: RestoreOptions,
   events: RestoreEvents,
 ): Promise<RestoreResult> {
-  const { client, runtime } = admin;
-  const { path = ROOT, overwrite = false, dryRun = false } = options;
+  const { client, runtime, by } = admin;
+  const { overwrite = false, dryRun = false } = options;
   const saved = parseSavedSettings(source.generation.settings);
-  const placement = await placementOf(source, path, options.into);
-  const isBucket = saved.buckets.some(({ name }) => placement.from === `/${name}/`);
-  if (path !== ROOT && !isBucket && (await hasLines(source, placement.from)) === "no")
-    throw new QdfsError("NOT_FOUND", `this generation of the backup has no ${JSON.stringify(path)}`, {
-      hint: "--at TIME or --generation N chooses an earlier one",
-    });
-  if (!isMarker(placement.from) && (await hasLines(source, markerOf(path))) !== "no")
-    events.warn(`only the file ${JSON.stringify(path)} is restored. For the directory of that name, add "/" to the path`);
-
+  const placement = await checkedPlacement(source, saved, options, events);
   const destinations = bucketIn(placement.to) === "" ? saved.buckets.map(({ name }) => name) : [bucketIn(placement.to)];
   const { settings: present } = await readStoreSettings(client, runtime, destinations);
-  const found: Stores = { client, runtime, saved, present, provisioned: await readProvisioned(client, runtime) };
-  const isSameStore = client.map.clusterId === source.generation.clusterId;
-  const isUnusedStore = !isSameStore && (await isUnused(found));
-  const isNewStore = options.users !== false && isUnusedStore;
-  const replacesDeclared = isNewStore && found.provisioned.hasAllUsers;
-  // In a store that is in use, the declared settings of an empty bucket are somebody's choice.
-  const replacesBuckets = found.provisioned.buckets.size > 0 && (isUnusedStore || (!isSameStore && (await isInterrupted(found))));
-  const stores: Stores = {
-    ...found,
-    ...(replacesDeclared && { present: withoutDeclaredUsers(present, saved) }),
-    ...(!replacesBuckets && { provisioned: { ...found.provisioned, buckets: new Map() } }),
-  };
-  const plans = await planBuckets(stores, source, placement);
-  const identities = await planIdentities(admin, saved, stores.present);
-  const withUsers = options.users ?? isNewStore;
-  const losses = lostProtection(stores, plans, placement, { withUsers, isSameStore });
+  const stores: Stores = { client, runtime, saved, present, provisioned: await readProvisioned(client, runtime) };
+  const situation = await situationOf(stores, source, options);
+  const { isReplacement, withUsers } = situation;
+
+  const allPlans = await planBuckets(stores, situation, source, placement);
+  const plans = allPlans.filter(({ refusal }) => refusal === undefined);
+  const refused = new Set(allPlans.filter(({ refusal }) => refusal !== undefined).map(({ name }) => name));
+  const history = new UserHistory(saved, stores.provisioned, situation.olderUsers);
+  const identities = await planIdentities(admin, saved, present, situation.replacesUsers ? history : undefined);
+  const usersAfter = withUsers ? identities.users : usersIn(present);
+  const losses = [
+    ...lostProtection(stores, usersAfter, plans, placement, situation),
+    ...(isReplacement ? revokedCredentials(stores, usersAfter, history) : []),
+  ];
   if (losses.length > 0 && !options.acceptWiderAccess)
     throw new QdfsError(
       "WRONG_STATE",
@@ -99,26 +102,27 @@ export async function restoreStore(
       },
     );
   const buckets = new Map(plans.map(({ name, settings }) => [name, settings]));
-  const isEmpty = !(await hasFiles(client, runtime, placement.to));
-  const files = new FileRestore({ ...source, client, runtime, placement, buckets, isEmpty, overwrite, dryRun, events });
+  const isEmpty = !(await hasFiles(stores, placement.to));
+  const destination = { client, runtime, by, buckets, refused, isEmpty, isReplacement };
+  const files = new FileRestore({ ...source, ...destination, placement, overwrite, dryRun, events });
   await files.requireNothingExpires();
 
   for (const text of [
     ...losses,
     ...bucketWarnings(plans, placement),
     ...webhookWarnings(stores, plans),
-    ...provisionWarnings(found, plans, { withUsers, replacesDeclared }),
-    ...identityWarnings(stores, identities, { withUsers, isSameStore }),
+    ...provisionWarnings(stores, usersAfter, plans),
+    ...identityWarnings(stores, usersAfter, identities, situation),
   ])
     events.warn(text);
   reportGaps(source.generation, placement, events);
   if (withUsers) failIdentities(identities.leftOut, events);
-  if (!dryRun) await writeSettings(admin, stores, plans, withUsers ? { ...identities, replacesDeclared } : undefined, events);
+  for (const { name, refusal } of allPlans) if (refusal !== undefined) events.fail(`/${name}`, refusal);
+
+  const run: Run = { admin, source, options, events, stores, situation, placement, plans };
+  if (!dryRun) await writeSettings(run, identities);
   const counts = await files.run();
-  if (!dryRun) await openWindows(admin, plans);
-  // Without its directory, which was not among the selected files, a bucket would vanish from listings with its last object.
-  if (!dryRun && bucketIn(placement.to) !== "")
-    await new Buckets(client, runtime).makeDirectory(bucketIn(placement.to), admin.by);
+  if (!dryRun) await finish(run, refused);
   return {
     ...counts,
     buckets: plans.filter(({ isNew }) => isNew).length,
@@ -128,62 +132,95 @@ export async function restoreStore(
   };
 }
 
-async function writeSettings(
-  admin: Administrator,
-  { client, runtime, saved, present }: Stores,
-  plans: readonly BucketPlan[],
-  identities: (IdentityPlan & { readonly replacesDeclared: boolean }) | undefined,
+/** @throws QdfsError NOT_FOUND */
+async function checkedPlacement(
+  source: Source,
+  saved: SavedSettings,
+  options: RestoreOptions,
   events: RestoreEvents,
-): Promise<void> {
+): Promise<Placement> {
+  const { path = ROOT } = options;
+  const placement = await placementOf(source, path, options.into);
+  const isBucket = saved.buckets.some(({ name }) => placement.from === `/${name}/`);
+  if (path !== ROOT && !isBucket && (await hasLines(source, placement.from)) === "no")
+    throw new QdfsError("NOT_FOUND", `this generation of the backup has no ${JSON.stringify(path)}`, {
+      hint: "--at TIME or --generation N chooses an earlier one",
+    });
+  if (!isMarker(placement.from) && (await hasLines(source, markerOf(path))) !== "no")
+    events.warn(`only the file ${JSON.stringify(path)} is restored. For the directory of that name, add "/" to the path`);
+  return placement;
+}
+
+/** A restore that has passed its checks. */
+interface Run {
+  readonly admin: Administrator;
+  readonly source: Source;
+  readonly options: RestoreOptions;
+  readonly events: RestoreEvents;
+  readonly stores: Stores;
+  readonly situation: Situation;
+  readonly placement: Placement;
+  readonly plans: readonly BucketPlan[];
+}
+
+async function writeSettings(run: Run, identities: IdentityPlan): Promise<void> {
+  const { admin, plans, placement, events } = run;
+  const { client, runtime, present } = run.stores;
+  const { isBeforeTakeOver, isReplacement, hadOlderFiles, withUsers } = run.situation;
   await client.requireFeature("originalTimes", "a backup can be restored");
-  if (identities !== undefined)
-    failIdentities(await restoreIdentities(admin, saved, identities, identities.replacesDeclared), events);
+  if (isReplacement) await recordUnfinished(client, placement.from, [unfinishedPart(run, placement.from)]);
+  if (isBeforeTakeOver) await changeRestoreRecord(client, () => ({ hadOlderFiles }));
+  if (withUsers) await writeIdentities(run, identities);
   const names = plans.map(({ name }) => name);
-  const now = identities === undefined ? present : (await readStoreSettings(client, runtime, names)).settings;
+  const now = withUsers ? (await readStoreSettings(client, runtime, names)).settings : present;
   for (const text of await restoreBuckets(admin, plans, now)) events.warn(text);
 }
 
-function failIdentities(leftOut: readonly string[], events: RestoreEvents): void {
-  for (const text of leftOut) events.fail("users and keys", new QdfsError("WRONG_STATE", `left out ${text}`));
+/** The users count as restored only after the last write, so an interrupted restore repeats all three. */
+async function writeIdentities({ admin, source, stores, situation, events }: Run, identities: IdentityPlan): Promise<void> {
+  const { client, runtime, saved } = stores;
+  failIdentities(await restoreIdentities(admin, saved, identities), events);
+  if (!situation.isBeforeTakeOver) return;
+  if (situation.isReplacement || situation.isUnusedStore) await restoreProvisionRecord(client, saved);
+  await changeRestoreRecord(client, ({ users = { savedAtMs: 0, salt: runtime.random.hex(32), digests: [] } }) => ({
+    users: withRestoredUsers(users, saved, source.generation.startedAtMs),
+  }));
 }
 
-async function planBuckets(stores: Stores, source: Source, placement: Placement): Promise<readonly BucketPlan[]> {
+async function finish(run: Run, refused: ReadonlySet<string>): Promise<void> {
+  const { admin, plans, placement, situation } = run;
+  const { client, runtime, by } = admin;
+  await openWindows(admin, plans);
+  // Without its directory, which was not among the selected files, a bucket would vanish from listings with its last object.
+  if (bucketIn(placement.to) !== "") await new Buckets(client, runtime).makeDirectory(bucketIn(placement.to), by);
+  if (situation.isSameStore || placement.from !== placement.to) return;
+  const remaining = [...refused].map((name) => unfinishedPart(run, placement.from === ROOT ? `/${name}/` : placement.from));
+  await recordUnfinished(client, placement.from, remaining);
+}
+
+function unfinishedPart({ source: { backup, generation }, options }: Run, path: Path): UnfinishedRestore {
+  return { path, from: [backup.target.address, ...(options.targetFlags ?? [])], generation: numberOf(generation.name) };
+}
+
+function failIdentities(leftOut: readonly string[], events: RestoreEvents): void {
+  const advice = "To get the saved one, remove what conflicts with it, and restore with --users";
+  for (const text of leftOut) events.fail("users and keys", new QdfsError("WRONG_STATE", `left out ${text}. ${advice}`));
+}
+
+async function planBuckets(
+  stores: Stores,
+  situation: Situation,
+  source: Source,
+  placement: Placement,
+): Promise<readonly BucketPlan[]> {
   const [from, to] = [bucketIn(placement.from), bucketIn(placement.to)];
   const names = new Set(stores.saved.buckets.map(({ name }) => name));
   // The name "" stands for all files that are in no bucket with settings.
-  if (to !== "") return [await planBucket(stores, to, placement.from === ROOT ? ["", ...names] : [from], placement)];
+  if (to !== "") return [await planBucket(stores, situation, to, placement.from === ROOT ? ["", ...names] : [from], placement)];
   if (placement.from !== ROOT) return [];
   for (const { name } of stores.present.buckets)
     if (!names.has(name) && (await hasLines(source, `/${name}/`)) !== "no") names.add(name);
   const plans: BucketPlan[] = [];
-  for (const name of names) plans.push(await planBucket(stores, name, [name], placement));
+  for (const name of names) plans.push(await planBucket(stores, situation, name, [name], placement));
   return plans;
-}
-
-/**
- * Whether the store has no files, no users but those of its provisioning file, and no keys but those that an interrupted restore
- * may have added.
- */
-async function isUnused({ client, runtime, saved, present, provisioned }: Stores): Promise<boolean> {
-  if (!present.keys.every((key) => saved.keys.some(({ accessKey }) => accessKey === key.accessKey))) return false;
-  const { version, users } = await readSnapshot(client, runtime);
-  const hasOwnUsers = version !== undefined && users.serial !== users.oidc?.recordings && !provisioned.hasAllUsers;
-  return !hasOwnUsers && !(await hasFiles(client, runtime, ROOT));
-}
-
-/** Whether a restore has stored the saved users, and no file yet. */
-async function isInterrupted({ client, runtime, saved, present }: Stores): Promise<boolean> {
-  const [wanted, { users }] = [[...usersIn(saved).users.values()], usersIn(present)];
-  const hasUsers = wanted.length > 0 && wanted.every(({ name, id }) => users.get(name)?.id === id);
-  return hasUsers && !(await hasFiles(client, runtime, ROOT));
-}
-
-/** Deleted files count, and the directories of buckets do not. */
-async function hasFiles(client: Client, runtime: Runtime, prefix: Path): Promise<boolean> {
-  for (let after = ""; ; ) {
-    const { entries, more } = await completeNames(client, runtime, prefix, { after, deleted: true, limit: 100 });
-    if (entries.some(({ name }) => name !== `/${bucketIn(name)}/`)) return true;
-    if (!more) return false;
-    after = entries.at(-1)?.name ?? after;
-  }
 }

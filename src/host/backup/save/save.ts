@@ -1,4 +1,5 @@
 /** One run of a backup. It writes packs and lists, and last the generation, so an interruption never leaves half of one. */
+
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
@@ -15,6 +16,7 @@ import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
 import { withNotes } from "../format/notes.ts";
 import { DAMAGED, GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
+import { recordAdoption, requireRestoresFinished } from "../restore/take-over.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
@@ -74,6 +76,7 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
   await client.refreshMap();
   if (!backup.isEncrypted) requirePlainAllowed(client);
   requireOutsideDataDirectory(backup.target);
+  if (options.adopts && !options.accepts) await requireRestoresFinished(client);
   return await lock.holding(async () => {
     await requireOutsideStore(client, backup.target, lock);
     const names = await backup.generationNames();
@@ -82,6 +85,7 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
     const written = await writeUntilSettled({ ...options, policy }, numberOf(names.at(-1) ?? "0") + 1, previous);
     await commit(options, written.generation);
     await policy.finish();
+    if (options.adopts) await recordAdoption(client);
     const findings = [...sizeFindings(written.generation), ...inexactFindings(written.generation)];
     let expired = NOTHING_EXPIRED;
     try {

@@ -1,17 +1,19 @@
-/** Restores S3 keys and users. Nothing that exists is replaced, and no key gets more rights than it had. */
+/** Restores S3 keys and users. Only what yields (declared-users.ts) is replaced, and no key gets more rights than it had. */
+
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import { S3Keys } from "../../../frontends/iam/keys/s3-keys.ts";
 import { UserAdministration } from "../../../frontends/iam/users/administration.ts";
+import type { ChangeContext } from "../../../frontends/iam/users/changes.ts";
 import { ENTRIES } from "../../../frontends/iam/users/encoding.ts";
-import { exportFile, parseExportFile } from "../../../frontends/iam/users/export-file.ts";
-import { mergeUsers } from "../../../frontends/iam/users/merge.ts";
+import { parseExportFile } from "../../../frontends/iam/users/export-file.ts";
+import { type MergedUsers, mergeUsers } from "../../../frontends/iam/users/merge.ts";
 import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
 import { restoreRevocations } from "../../../frontends/iam/users/sign-ins.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { statementsOf } from "./bucket-access.ts";
-import { replaceDeclared, unsavedPart } from "./declared-users.ts";
+import { replaceDeclared, type YieldRules } from "./declared-users.ts";
 import type { SavedKey, SavedSettings } from "./saved-settings.ts";
 
 export interface IdentityPlan {
@@ -21,17 +23,16 @@ export interface IdentityPlan {
   readonly added: Readonly<Record<"users" | "groups" | "policies" | "serviceAccounts", number>>;
   /** What cannot be restored, each with the reason. */
   readonly leftOut: readonly string[];
+  /** The users that the store has if this plan is carried out. */
+  readonly users: Users;
+  readonly changesUsers: boolean;
+  /** Undefined if no entry of the store yields. */
+  readonly rules: YieldRules | undefined;
 }
 
 /** @throws QdfsError BAD_USAGE: the users have an unknown field */
 export function usersIn({ users }: SavedSettings): Users {
   return parseExportFile(Buffer.from(JSON.stringify(users ?? null)), undefined, 0).users;
-}
-
-/** The store as a restore sees it if all its users come from a provisioning file: without those that the backup has, too. */
-export function withoutDeclaredUsers(present: SavedSettings, saved: SavedSettings): SavedSettings {
-  const kept = exportFile(unsavedPart(usersIn(present), usersIn(saved), removedIn(saved)));
-  return { ...present, users: { ...JSON.parse(new TextDecoder().decode(kept)), providers: providersIn(present) } };
 }
 
 const WithRevocations = v.object({
@@ -51,8 +52,8 @@ export function providersIn({ users }: SavedSettings): readonly ProviderSummary[
 }
 
 /** The secret of every key, user and service account, by each name that a policy can use for it. */
-export function secretsByName(settings: SavedSettings): ReadonlyMap<string, string> {
-  const { users, serviceAccounts } = usersIn(settings);
+export function secretsByName(settings: SavedSettings, all: Users = usersIn(settings)): ReadonlyMap<string, string> {
+  const { users, serviceAccounts } = all;
   const secrets = new Map([...users, ...serviceAccounts].map(([name, { secretKey }]) => [name, secretKey]));
   for (const { name, accessKey, secretKey } of settings.keys) secrets.set(name, secretKey).set(accessKey, secretKey);
   return secrets;
@@ -62,6 +63,7 @@ export async function planIdentities(
   { client, runtime }: Administrator,
   saved: SavedSettings,
   present: SavedSettings,
+  rules: YieldRules | undefined,
 ): Promise<IdentityPlan> {
   const nowMs = client.timeMs();
   const accounts = present.isSecure ? await client.accounts() : [];
@@ -85,8 +87,16 @@ export async function planIdentities(
     else keys.push(key);
   }
   const context = { nowMs, random: runtime.random, isS3Key: (name: string) => keyNames.has(name) };
-  const merged = mergeUsers(usersIn(present), usersIn(saved), context);
-  return { keys, added: merged.added, leftOut: [...leftOut, ...merged.leftOut] };
+  const before = usersIn(present);
+  const merged = merge(before, saved, rules, context);
+  const countKeys = ({ users, serviceAccounts }: Users): number => users.size + serviceAccounts.size;
+  const changesUsers = Object.values(merged.added).some(Boolean) || countKeys(merged.users) < countKeys(before);
+  return { ...merged, keys, rules, changesUsers, leftOut: [...leftOut, ...merged.leftOut] };
+}
+
+function merge(present: Users, saved: SavedSettings, rules: YieldRules | undefined, context: ChangeContext): MergedUsers {
+  if (rules === undefined) return mergeUsers(present, usersIn(saved), context);
+  return replaceDeclared(present, usersIn(saved), rules, context);
 }
 
 /** The users come last and in one write, so a store that has users has got all keys. Returns what else had to be left out. */
@@ -94,20 +104,20 @@ export async function restoreIdentities(
   { client, runtime, by }: Administrator,
   saved: SavedSettings,
   plan: IdentityPlan,
-  replacesDeclared: boolean,
 ): Promise<readonly string[]> {
   const keys = new S3Keys(client, runtime);
   for (const { accessKey, secretKey, ...rights } of plan.keys) await keys.create(rights, { accessKey, secretKey });
   const users = new UserAdministration(client, runtime, by);
   if (v.is(WithRevocations, saved.users)) await users.change(restoreRevocations(saved.users.revocations));
-  if (!Object.values(plan.added).some(Boolean) && !(replacesDeclared && removedIn(saved).length > 0)) return [];
-  if (replacesDeclared) {
-    await users.change(replaceDeclared(usersIn(saved), removedIn(saved)));
-    return [];
-  }
-  const file = Buffer.from(JSON.stringify(saved.users));
-  const { leftOut } = await users.import(file, { partial: true });
-  return leftOut.filter((one) => !plan.leftOut.includes(one));
+  if (!plan.changesUsers) return [];
+  let leftOut: readonly string[] = [];
+  await users.change((before, context) => {
+    const merged = merge(before, saved, plan.rules, context);
+    leftOut = merged.leftOut;
+    return merged.users;
+  });
+  const known = new Set(plan.leftOut);
+  return leftOut.filter((one) => !known.has(one));
 }
 
 function isSameKey(a: SavedKey, b: SavedKey): boolean {

@@ -9,26 +9,26 @@ import type { Statement } from "../../../frontends/iam/policy/parse.ts";
 import { matches, matchesAllBelow, mayMatchBelow, USER_NAME } from "../../../frontends/iam/policy/pattern.ts";
 import { providerRoles, separatesPeople } from "../../../frontends/iam/provider-roles.ts";
 import { type KnownUser, UserDirectory } from "../../../frontends/iam/user-directory.ts";
-import type { ProviderRules } from "../../../frontends/iam/users/model.ts";
-import { usersIn } from "./identities.ts";
+import type { ProviderRules, Users } from "../../../frontends/iam/users/model.ts";
 import type { Placement } from "./placement.ts";
-import type { SavedSettings } from "./saved-settings.ts";
+import type { SavedKey } from "./saved-settings.ts";
 
 /** Returns the names of users, service accounts, S3 keys and providers. */
 export function newReaders(
-  settings: SavedSettings,
+  all: Users,
+  allKeys: readonly SavedKey[],
   providers: readonly ProviderRules[],
   placement: Placement,
   nowMs: number,
 ): readonly string[] {
   const { from, to } = placement;
   if (from === to) return [];
-  const directory = new UserDirectory(usersIn(settings));
+  const directory = new UserDirectory(all);
   const users = [...directory.users.users.keys(), ...directory.users.serviceAccounts.keys()].filter((accessKey) => {
     const user = directory.get(accessKey, nowMs);
     return user !== undefined && gainsReading(user, placement);
   });
-  const keys = settings.keys.filter(
+  const keys = allKeys.filter(
     ({ prefixes }) =>
       prefixes.some((prefix) => isAtOrBelow(to, prefix) || (isMarker(to) && prefix.startsWith(to))) &&
       !prefixes.some((prefix) => prefix === "/" || isAtOrBelow(from, prefix)),

@@ -17,6 +17,7 @@ import { exportFile } from "../../../frontends/iam/users/export-file.ts";
 import { storedWebhookFormat } from "../../../frontends/s3/webhooks/formats.ts";
 import { removedKeys } from "../../provisioning/compare.ts";
 import { completeNames } from "./complete-names.ts";
+import { recordToSave } from "./saved-record.ts";
 import type { SavedBucket, SavedKey, SavedPolicy, SavedSettings } from "./saved-settings.ts";
 
 const BOUNDS = { count: 16, weight: Number.POSITIVE_INFINITY };
@@ -66,6 +67,7 @@ export async function readStoreSettings(
 
   const webhookFormat = await storedWebhookFormat(client);
   const removed = await removedKeys(client, users);
+  const provisioned = await recordToSave(client);
   const settings: SavedSettings = {
     isSecure,
     isEncrypted: canEncrypt(client.map),
@@ -77,6 +79,7 @@ export async function readStoreSettings(
       ...JSON.parse(new TextDecoder().decode(exportFile(users))),
       ...(users.oidc && { providers: users.oidc.providers, revocations: users.oidc.revocations }),
       ...(removed.length > 0 && { removed }),
+      ...(provisioned && { provisioned }),
     },
     buckets: buckets.sort((a, b) => (a.name < b.name ? -1 : 1)),
   };

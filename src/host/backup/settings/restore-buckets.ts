@@ -2,6 +2,7 @@
  * Stores the settings and policies of restored buckets. A restore passes quotas and default retention, so neither affects
  * objects that are restored afterwards.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
@@ -19,10 +20,11 @@ import type { Caller } from "../../../frontends/iam/policy/decide.ts";
 import { Policies } from "../../../frontends/iam/policy/policies.ts";
 import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { requireUsersAccount } from "../../../frontends/iam/users/account.ts";
+import type { Users } from "../../../frontends/iam/users/model.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { usersIn } from "./identities.ts";
 import type { BucketPlan } from "./plan-buckets.ts";
-import type { SavedPolicy, SavedSettings } from "./saved-settings.ts";
+import { findBucket, type SavedPolicy, type SavedSettings } from "./saved-settings.ts";
 
 const BUCKETS_IN_FLIGHT = 16;
 
@@ -41,13 +43,14 @@ export async function restoreBuckets(
   if (created.some(({ settings }) => settings.keep)) await client.requireFeature("mirrorKeep", "a bucket can keep its past");
   const warnings = await restorePolicies(admin, plans, present);
   const buckets = new Buckets(client, runtime);
-  await forEachConcurrently(plans, BUCKETS_IN_FLIGHT, async ({ name, isNew, before, settings, hasVersionIds }) => {
+  await forEachConcurrently(plans, BUCKETS_IN_FLIGHT, async (plan) => {
+    const { name, isNew, before, settings, hasVersionIds } = plan;
     const ids = hasVersionIds && settings.versioned.length > 0 && !settings.hasImportedIds ? { hasImportedIds: true } : undefined;
-    if (!isNew) return void (ids && (await buckets.change(name, () => ids, by)));
+    if (!isNew && !gainsPeriods(plan)) return void (ids && (await buckets.change(name, () => ids, by)));
     const register = buckets.stored(name);
     const found = await register.read();
     if (!isDeepStrictEqual(found?.value, before)) throw changedMeanwhile(name);
-    const keep = settings.keep && { ...settings.keep, beganAtMs: client.timeMs() };
+    const keep = isNew && settings.keep ? { ...settings.keep, beganAtMs: client.timeMs() } : settings.keep;
     await register.replace(found, { ...settings, ...ids, keep }, { by });
   });
   // No object may arrive before all servers know its bucket's Deny statements and versioning, or while the rules of
@@ -56,9 +59,17 @@ export async function restoreBuckets(
     ({ before, policyBefore }) =>
       policyBefore || before?.lifecycle.length || before?.notifications.length || before?.hasNoTrash || before?.objectLock,
   );
-  if (hadRules || created.some(({ policy, settings }) => policy || settings.keep || settings.versioned.length > 0))
+  if (
+    hadRules ||
+    plans.some(gainsPeriods) ||
+    created.some(({ policy, settings }) => policy || settings.keep || settings.versioned.length > 0)
+  )
     await sleep(runtime.timers, SETTINGS_KNOWN_MS);
   return warnings;
+}
+
+function gainsPeriods({ before, settings }: BucketPlan): boolean {
+  return !isDeepStrictEqual(before?.versioned ?? [], settings.versioned);
 }
 
 /** Call this after the files are restored. A new bucket with `--keep` has no exact past before then. */
@@ -68,6 +79,20 @@ export async function openWindows({ client, runtime, by }: Administrator, plans:
   await forEachConcurrently(keeping, BUCKETS_IN_FLIGHT, ({ name }) => windows.open(name, by));
 }
 
+interface PolicyJob {
+  readonly admin: Administrator;
+  readonly policies: Policies;
+  readonly present: SavedSettings;
+  readonly users: Users["users"];
+  readonly warnings: string[];
+}
+
+interface PolicyWrite {
+  /** The account that must make the write. Undefined: the administrator makes it. */
+  readonly account: string | undefined;
+  write(asAuthor: Client): Promise<unknown>;
+}
+
 async function restorePolicies(
   admin: Administrator,
   plans: readonly BucketPlan[],
@@ -75,56 +100,72 @@ async function restorePolicies(
 ): Promise<readonly string[]> {
   const { client, runtime } = admin;
   const policies = new Policies(client, runtime, new Buckets(client, runtime));
-  const { users } = usersIn(present);
-  const warnings: string[] = [];
-  const writes: { readonly account: string | undefined; write(asAuthor: Client): Promise<unknown> }[] = [];
-  for (const { name, isNew, policy, policyBefore } of plans) {
-    if (policy === undefined) {
-      // The policy of a provisioning file goes, if the saved bucket had none.
-      const declared = isNew && policyBefore !== undefined ? await policies.of(name) : undefined;
-      if (declared === undefined) continue;
-      if (declared.text !== policyBefore) throw changedMeanwhile(name);
-      writes.push({
-        account: present.isSecure ? declared.author.name : undefined,
-        write: (asAuthor) =>
-          asAuthor.remove(policyName(`/${name}`), { ifVersion: storedId(declared.stored), by: declared.author.name }),
-      });
-      continue;
-    }
-    const { text, newestUserMs, grantsId } = policy;
-    // An earlier restore without --users has stored this policy before the key of its author was there.
-    const own = present.buckets.find((bucket) => bucket.name === name)?.policy;
-    if (!isNew && !(own?.text === text && own.author.kind === "revoked" && policy.author.kind === "key")) continue;
-    const author = await authorOf(admin, policy, present);
-    if (author === undefined && policy.author.kind === "key")
-      warnings.push(
-        `the policy of the bucket ${JSON.stringify(name)} allows nothing, because this store lacks the S3 key ${JSON.stringify(policy.author.accessKey)} that stored it`,
-      );
-    if (author === undefined && !isNew) continue;
-    const found = await policies.of(name);
-    if (found !== undefined && found.text !== text && found.text !== policyBefore) throw changedMeanwhile(name);
-    const storedBy = policy.user ?? "";
-    const subject = subjectWithId(storedBy);
-    const user = author && (subject === undefined ? users.get(storedBy) : { id: storedBy, name: subject });
-    const metadata = {
-      accessKey: (author ?? policy.author).accessKey,
-      ...(user && { userId: user.id }),
-      ...(newestUserMs > 0 && { newestUserMs: String(newestUserMs) }),
-      ...(grantsId !== undefined && { grantsId }),
-    };
-    // A policy without an author gets a name that no S3 key can have.
-    const by = user ? userAuthor(user.name) : (author?.name ?? client.grant?.name ?? "a revoked key");
-    writes.push({
-      account: present.isSecure ? author?.name : undefined,
-      write: (asAuthor) => asAuthor.put(policyName(`/${name}`), Buffer.from(text), { ...unchanged(found?.stored), metadata, by }),
-    });
+  const job: PolicyJob = { admin, policies, present, users: usersIn(present).users, warnings: [] };
+  const writes: PolicyWrite[] = [];
+  for (const plan of plans) {
+    const write = await (plan.policy === undefined ? planRemoval(job, plan) : planPut(job, plan, plan.policy));
+    if (write !== undefined) writes.push(write);
   }
   for (const [account, own] of Map.groupBy(writes, (one) => one.account)) {
     const writeAll = (asAuthor: Client) =>
       forEachConcurrently(own, BUCKETS_IN_FLIGHT, async ({ write }) => void (await write(asAuthor)));
     await (account === undefined ? writeAll(client) : admin.actAs(account, writeAll));
   }
-  return warnings;
+  return job.warnings;
+}
+
+/** A bucket that yields loses its policy if the saved bucket had none. */
+async function planRemoval({ policies, present }: PolicyJob, plan: BucketPlan): Promise<PolicyWrite | undefined> {
+  const { name, isNew, policyBefore } = plan;
+  const declared = isNew && policyBefore !== undefined ? await policies.of(name) : undefined;
+  if (declared === undefined) return undefined;
+  if (declared.text !== policyBefore) throw changedMeanwhile(name);
+  return {
+    account: present.isSecure ? declared.author.name : undefined,
+    write: (asAuthor) =>
+      asAuthor.remove(policyName(`/${name}`), { ifVersion: storedId(declared.stored), by: declared.author.name }),
+  };
+}
+
+async function planPut(job: PolicyJob, plan: BucketPlan, policy: SavedPolicy): Promise<PolicyWrite | undefined> {
+  const { admin, policies, present, warnings } = job;
+  const { name, isNew, policyBefore } = plan;
+  const { text } = policy;
+  // An earlier restore without --users has stored this policy before the key of its author was there.
+  const own = findBucket(present, name)?.policy;
+  if (!isNew && !(own?.text === text && own.author.kind === "revoked" && policy.author.kind === "key")) return undefined;
+  const author = await authorOf(admin, policy, present);
+  if (author === undefined && policy.author.kind === "key")
+    warnings.push(
+      `the policy of the bucket ${JSON.stringify(name)} allows nothing, because this store lacks the S3 key ${JSON.stringify(policy.author.accessKey)} that stored it`,
+    );
+  if (author === undefined && !isNew) return undefined;
+  const found = await policies.of(name);
+  if (found !== undefined && found.text !== text && found.text !== policyBefore) throw changedMeanwhile(name);
+  const options = { ...unchanged(found?.stored), ...authorshipOf(job, policy, author) };
+  return {
+    account: present.isSecure ? author?.name : undefined,
+    write: (asAuthor) => asAuthor.put(policyName(`/${name}`), Buffer.from(text), options),
+  };
+}
+
+/** The attributes of a stored policy that say whose rights it grants, and to whom. */
+function authorshipOf(
+  { admin, users }: PolicyJob,
+  policy: SavedPolicy,
+  author: Caller | undefined,
+): { readonly metadata: Record<string, string>; readonly by: string } {
+  const { newestUserMs, grantsId, user: storedBy = "" } = policy;
+  const subject = subjectWithId(storedBy);
+  const user = author && (subject === undefined ? users.get(storedBy) : { id: storedBy, name: subject });
+  const metadata = {
+    accessKey: (author ?? policy.author).accessKey,
+    ...(user && { userId: user.id }),
+    ...(newestUserMs > 0 && { newestUserMs: String(newestUserMs) }),
+    ...(grantsId !== undefined && { grantsId }),
+  };
+  // A policy without an author gets a name that no S3 key can have.
+  return { metadata, by: user ? userAuthor(user.name) : (author?.name ?? admin.client.grant?.name ?? "a revoked key") };
 }
 
 /** The new root key succeeds the old one. If there is none yet, the account of the users does, which has the same rights. */

@@ -40,7 +40,7 @@ const Settings = v.strictObject({
   /** The keys with which the servers were started. Their secrets are not saved. */
   rootKeys: v.array(v.strictObject(KeyName)),
   keys: v.array(Key),
-  /** The JSON that `qdfs user export` writes, with `providers`, `revocations` and `removed`, which earlier releases ignore. */
+  /** The JSON of `qdfs user export`. Earlier releases ignore its `providers`, `revocations`, `removed` and `provisioned`. */
   users: v.unknown(),
   buckets: v.array(Bucket),
 });
@@ -67,6 +67,14 @@ export function settingsOf({ name, settings }: SavedBucket): BucketSettings {
   const lost = Object.keys(settings).find((one) => !isKnownSetting(one) || !isDeepStrictEqual(values.get(one), settings[one]));
   if (lost === undefined) return result;
   throw notUnderstood(`the setting ${JSON.stringify(lost)} of the bucket ${JSON.stringify(name)}`);
+}
+
+const bucketIndexes = new WeakMap<readonly SavedBucket[], ReadonlyMap<string, SavedBucket>>();
+
+/** Takes constant time after the first call. */
+export function findBucket({ buckets }: SavedSettings, name: string): SavedBucket | undefined {
+  if (!bucketIndexes.has(buckets)) bucketIndexes.set(buckets, new Map(buckets.map((bucket) => [bucket.name, bucket])));
+  return bucketIndexes.get(buckets)?.get(name);
 }
 
 function notUnderstood(what: string): QdfsError {

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
-import { pausedRuleFindings } from "../../../../src/core/doctor/paused-rules.ts";
+import { pausedRuleFindings } from "../../../../src/core/doctor/restores.ts";
 import { bucketsWithPausedRules } from "../../../../src/frontends/buckets/paused-rules.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { chooseGeneration } from "../../../../src/host/backup/restore/selection.ts";
@@ -42,6 +42,8 @@ test("a restore brings back files with their attributes, deletes nothing, and ov
     const { version, operation, ...saved } = await old.client.head(path);
     expect(await store.client.head(path)).toMatchObject(saved);
   }
+  const mtimeOf = async (path: string) => (await store.ok("HEAD", path)).headers.get("x-amz-meta-mtime");
+  expect([await mtimeOf("/docs/a/b"), await mtimeOf("/docs/a")]).toEqual(["1000000000", null]);
   for (const one of [old, store]) expect(await one.restore(source)).toMatchObject({ files: 0, unchanged: 3, failures: [] });
 
   await store.client.remove("/docs/a");

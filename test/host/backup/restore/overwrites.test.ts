@@ -1,8 +1,10 @@
 /** A restore replaces nothing that it was not told to replace, even if somebody writes at the same time. In memory. */
+
 import { expect, test } from "bun:test";
 import { policyName } from "../../../../src/core/base/register-name.ts";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
 import { restoreStore } from "../../../../src/host/backup/restore/restore.ts";
+import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { readStoreSettings } from "../../../../src/host/backup/settings/read-settings.ts";
 import { restoreBuckets } from "../../../../src/host/backup/settings/restore-buckets.ts";
 import { codeFrom } from "../../../support/refusal.ts";
@@ -17,7 +19,7 @@ const policyFor = (Action) =>
 const [SAVED_POLICY, OWN_POLICY, DECLARED_POLICY] = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"].map(policyFor);
 const POLICY = policyName("/docs");
 
-/** An empty store, and the backup of another one, which has the bucket "docs" with a quota and the file "/docs/a". */
+/** An empty store that has taken over, and the backup of another one, with the bucket "docs" with a quota and the file "/docs/a". */
 async function storeWithBackup({ settings = {}, policy = undefined } = {}) {
   const [old, site] = [await openSite(), await openSite()];
   for (const one of [old, site]) await one.until(one.client.requireFeature("bucketPolicies", "a bucket can have a policy"));
@@ -26,6 +28,7 @@ async function storeWithBackup({ settings = {}, policy = undefined } = {}) {
   if (policy !== undefined) await old.put(POLICY, policy);
   const source = { backup: old.backup, generation: (await old.save()).generation };
   const { client, runtime, buckets, until } = site;
+  await until(recordAdoption(client));
   const events = { fail() {}, warn() {} };
   const textOf = (path) =>
     until(

@@ -63,7 +63,7 @@ export async function startStore({ isSecure, isEncrypted, webhooks, providers }:
       return answer.status;
     },
 
-    async save(): Promise<Source> {
+    async save(request: { adopts?: boolean; accepts?: boolean } = {}): Promise<Source> {
       const target = new DirectoryTarget(join(s3.root, "backup"));
       if (backup === undefined) {
         const keyFile = join(s3.root, "backup.key");
@@ -82,6 +82,7 @@ export async function startStore({ isSecure, isEncrypted, webhooks, providers }:
         keepMs: 0,
         adopts: false,
         accepts: true,
+        ...request,
         ...reports,
       });
       return { backup, generation };

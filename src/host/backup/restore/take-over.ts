@@ -1,0 +1,49 @@
+/**
+ * A *replacement store* has another cluster ID than the backup, and has not yet taken over with `--activate` or `--adopt`. This
+ * module finds out whether a store is one, and records which of its restores have not finished.
+ */
+
+import type { Client } from "../../../client/client.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import type { UnfinishedRestore } from "../../../core/doctor/observations.ts";
+import { finishingCommand } from "../../../core/doctor/restores.ts";
+import { changeRestoreRecord, type RestoreRecord, readRestoreRecord } from "../../../frontends/buckets/restore-record.ts";
+import { isDamage, type Source, selects } from "./selection.ts";
+
+const UNFINISHED_MAX = 100;
+
+export async function awaitsTakeOver(client: Client, { backup, generation }: Source, record: RestoreRecord): Promise<boolean> {
+  const { clusterId } = client.map;
+  if (generation.clusterId === clusterId || record.hasTakenOver) return false;
+  // Earlier releases did not record `--adopt`, but the backup shows it.
+  const newest = (await backup.generationNames()).at(-1);
+  if (newest === undefined || newest === generation.name) return true;
+  try {
+    return (await backup.readGeneration(newest)).clusterId !== clusterId;
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return true;
+  }
+}
+
+/** Replaces the record's unfinished restores at or below `path`. */
+export async function recordUnfinished(client: Client, path: Path, remaining: readonly UnfinishedRestore[]): Promise<void> {
+  await changeRestoreRecord(client, ({ unfinished }) => ({
+    unfinished: [...unfinished.filter((one) => !selects(path, one.path)), ...remaining].slice(0, UNFINISHED_MAX),
+  }));
+}
+
+/** @throws QdfsError WRONG_STATE */
+export async function requireRestoresFinished(client: Client): Promise<void> {
+  const [restore] = (await readRestoreRecord(client)).unfinished;
+  if (restore === undefined) return;
+  const why = `the restore of ${JSON.stringify(restore.path)} has not finished`;
+  throw new QdfsError("WRONG_STATE", `this store cannot adopt the backup, because ${why}`, {
+    hint: `Finish it with \`${finishingCommand(restore)}\`, or add --accept to give up the rest`,
+  });
+}
+
+export async function recordAdoption(client: Client): Promise<void> {
+  await changeRestoreRecord(client, () => ({ hasTakenOver: true, unfinished: [] }));
+}
