@@ -6,7 +6,7 @@ import type { Users } from "../../frontends/iam/users/model.ts";
 import { effectsIn, howToEnd, isRight } from "../../host/provisioning/dropped.ts";
 import { defaultOf, type Entry, fieldsOf, indexOf, merged, NOUNS, ofKind } from "../../host/provisioning/entries.ts";
 import { type FieldName, shownPath } from "../../host/provisioning/outline.ts";
-import type { StoreState } from "../../host/provisioning/stored-entries.ts";
+import { type StoreState, stampOf } from "../../host/provisioning/stored-entries.ts";
 import type { Declaration } from "./declaration.ts";
 import type { Succession } from "./succession.ts";
 
@@ -77,13 +77,6 @@ function withoutRemoved(entries: readonly Entry[]): readonly Entry[] {
   return entries.filter(
     ({ kind, values }) => !values.absent && !(kind === "service-accounts" && find("users", values.user ?? "")?.values.absent),
   );
-}
-
-/** Identifies one period in which a key is disabled. A new secret ends the period, too. Undefined: it is not disabled. */
-function stampOf({ users, serviceAccounts }: Users, accessKey: string): string | undefined {
-  const [user, account] = [users.get(accessKey), serviceAccounts.get(accessKey)];
-  if (user?.isEnabled === false) return `${user.id}:${user.sessionEpoch}`;
-  return account?.isEnabled === false ? String(account.updatedAtMs) : undefined;
 }
 
 /** Enables the users and service accounts that the file declares again, if it is pruning that has disabled them. */

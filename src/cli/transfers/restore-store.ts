@@ -5,6 +5,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { ROOT, typedName } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { andList, oneLine } from "../../core/base/text.ts";
 import { formatCount, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
@@ -46,9 +47,11 @@ export async function runRestore(admin: Administrator, source: Source, options: 
     warn(
       `${formatMany(result.skippedVersions, "old version")} cannot be restored below existing files, or into a bucket without versioning. --into with a new bucket restores all versions`,
     );
+  // Without a bucket, --activate would also declare the whole store restored.
+  const activation = shellCommand`qdfs restore-backup --activate ${path === ROOT ? [] : result.pausedBuckets.map((one) => `/${one}`)}`;
   if (result.pausedBuckets.length > 0 && !dryRun)
     output.text(
-      `Lifecycle rules and notifications are paused in ${formatMany(result.pausedBuckets.length, "bucket")}. When this store goes into use, run:\n  qdfs restore-backup --activate`,
+      `Lifecycle rules and notifications are paused in ${formatMany(result.pausedBuckets.length, "bucket")}. When this store goes into use, run:\n  ${activation}`,
     );
   return report.finish(result.files + result.unchanged);
 }

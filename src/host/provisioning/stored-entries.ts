@@ -123,3 +123,10 @@ export function userEntries(all: Users): readonly Entry[] {
     }),
   ];
 }
+
+/** Identifies one period in which a key is disabled. A new secret ends the period, too. Undefined: it is not disabled. */
+export function stampOf({ users, serviceAccounts }: Users, accessKey: string): string | undefined {
+  const [user, account] = [users.get(accessKey), serviceAccounts.get(accessKey)];
+  if (user?.isEnabled === false) return `${user.id}:${user.sessionEpoch}`;
+  return account?.isEnabled === false ? String(account.updatedAtMs) : undefined;
+}

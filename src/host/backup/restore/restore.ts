@@ -11,6 +11,7 @@ import type { UnfinishedRestore } from "../../../core/doctor/observations.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { hasPausedRules } from "../../../frontends/buckets/paused-rules.ts";
 import { changeRestoreRecord } from "../../../frontends/buckets/restore-record.ts";
+import { readUsers } from "../../../frontends/iam/users/administration.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { readProvisioned } from "../../provisioning/compare.ts";
 import { numberOf } from "../format/records.ts";
@@ -181,7 +182,8 @@ async function writeIdentities({ admin, source, stores, situation, events }: Run
   const { client, runtime, saved } = stores;
   failIdentities(await restoreIdentities(admin, saved, identities), events);
   if (!situation.isBeforeTakeOver) return;
-  if (situation.isReplacement || situation.isUnusedStore) await restoreProvisionRecord(client, saved);
+  if (situation.isReplacement || situation.isUnusedStore)
+    await restoreProvisionRecord(client, saved, await readUsers(client, runtime));
   await changeRestoreRecord(client, ({ users = { savedAtMs: 0, salt: runtime.random.hex(32), digests: [] } }) => ({
     users: withRestoredUsers(users, saved, source.generation.startedAtMs),
   }));

@@ -1,6 +1,8 @@
 /** After a restore, every caller has the rights that it had, and nobody has more. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { callRefusalOf } from "../../../../src/core/access/control-calls.ts";
+import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { parseSavedSettings, settingsOf } from "../../../../src/host/backup/settings/saved-settings.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
@@ -96,6 +98,7 @@ test.if(LONG)(
     const [, app, , , , , reader] = await fill(old, true);
     expect((await old.client.exportSecrets()).map(({ secretKey }) => secretKey)).toEqual([app.secretKey, reader.secretKey]);
     const source = await old.save();
+    await recordAdoption(store.client);
     await store.buckets.create("by-root", "", false, { publicRead: true });
     await store.users.add("anna");
     const { message } = await store.restore(source).catch((error) => error);

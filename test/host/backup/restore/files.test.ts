@@ -1,4 +1,5 @@
 /** Files and their versions, from one real store into another. */
+
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,6 +7,7 @@ import { join } from "node:path";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { pausedRuleFindings } from "../../../../src/core/doctor/restores.ts";
 import { bucketsWithPausedRules } from "../../../../src/frontends/buckets/paused-rules.ts";
+import { unfinishedRestores } from "../../../../src/frontends/buckets/restore-record.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { chooseGeneration } from "../../../../src/host/backup/restore/selection.ts";
 import { activateRules } from "../../../../src/host/backup/settings/paused-rules.ts";
@@ -80,9 +82,11 @@ test.if(LONG)("a restore that is interrupted after every write still ends with t
     });
   });
   let runs = 0;
-  while (runs < 50 && !(await store.restore(source).catch((error) => expect(error.code).toBe("STORAGE_FULL")))) runs += 1;
+  do await expect(store.restore(source)).rejects.toMatchObject({ code: "STORAGE_FULL" });
+  while (++runs < 50 && (await unfinishedRestores(store.client)).length > 0);
   for (const spy of spies) spy.mockRestore();
-  expect(runs).toBe(32);
+  expect(runs).toBe(36); // four of the writes go to the record of restores
+  expect(await store.restore(source)).toMatchObject({ files: 0, failures: [] });
   expect(await history(store, "docs")).toBe(await history(old, "docs"));
   expect((await store.ok("GET", `/docs/a?versionId=${id}`)).text).toBe("by its ID");
 

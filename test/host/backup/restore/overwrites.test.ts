@@ -19,7 +19,7 @@ const policyFor = (Action) =>
 const [SAVED_POLICY, OWN_POLICY, DECLARED_POLICY] = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"].map(policyFor);
 const POLICY = policyName("/docs");
 
-/** An empty store that has taken over, and the backup of another one, with the bucket "docs" with a quota and the file "/docs/a". */
+/** An empty store that has taken over, and the backup of another one, whose bucket "docs" has a quota and the file "a". */
 async function storeWithBackup({ settings = {}, policy = undefined } = {}) {
   const [old, site] = [await openSite(), await openSite()];
   for (const one of [old, site]) await one.until(one.client.requireFeature("bucketPolicies", "a bucket can have a policy"));

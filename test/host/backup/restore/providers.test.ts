@@ -1,4 +1,5 @@
 /** What reports about access, backups and restores know about OpenID Connect providers. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { audienceOf, bucketAccess } from "../../../../src/frontends/iam/bucket-access.ts";
 import { endedAllows } from "../../../../src/frontends/iam/ended-allows.ts";
@@ -8,6 +9,7 @@ import { readUsers } from "../../../../src/frontends/iam/users/administration.ts
 import { inOrder, putPolicy } from "../../../../src/frontends/iam/users/changes.ts";
 import { recordProvider } from "../../../../src/frontends/iam/users/sign-ins.ts";
 import { explainAccess } from "../../../../src/frontends/s3/gateway/explain.ts";
+import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { TestProvider } from "../../../frontends/iam/oidc/test-provider.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
@@ -120,8 +122,9 @@ test.if(LONG)("a restore ends all sessions, and keeps what one person has shared
   expect(await authors(fresh)).toEqual(await authors(old));
 });
 
-test.if(LONG)("a store with a provider does not get the saved users by default once it has had entries of its own", async () => {
+test.if(LONG)("after its take-over, a store with a provider gets no saved users by default if it has had its own", async () => {
   await using used = await startStore();
+  await recordAdoption(used.client);
   await used.users.change(recordProvider(SSO));
   await used.users.putPolicy("gone", JSON.stringify(policyOf(POLICIES.homes)));
   await used.users.removePolicy("gone");

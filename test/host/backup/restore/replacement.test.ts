@@ -70,21 +70,24 @@ test.if(LONG)("a bucket or file that would lose versions is refused, the rest is
   expect(await datesOf(store, "copy", "same")).toEqual(await datesOf(lost, "other", "same"));
 });
 
-test.if(LONG)("a bucket with --keep that is restored in parts keeps its dates, and its window starts after the last", async () => {
-  await using lost = await startProvisioned();
-  await using store = await startProvisioned();
-  await lost.start(DOCS);
-  await writeTwice(lost, "/docs/a", "/docs/urgent");
-  await new Windows(lost.client, runtime).setKeep("docs", 86_400_000, "");
-  const source = await lost.save();
-  const starts = [];
-  for (const path of ["/docs/urgent", "/", "/"]) {
-    await store.restore(source, { path });
-    starts.push((await store.buckets.readSettings("docs")).keep.sinceMs);
-  }
-  expect([starts[0] < starts[1], starts[2]]).toEqual([true, starts[1]]);
-  expect(await datesOf(store, "docs")).toEqual(await datesOf(lost, "docs"));
-});
+test.if(LONG)(
+  "a bucket with --keep that is restored in parts keeps its dates, and its window starts after the last",
+  async () => {
+    await using lost = await startProvisioned();
+    await using store = await startProvisioned();
+    await lost.start(DOCS);
+    await writeTwice(lost, "/docs/a", "/docs/urgent");
+    await new Windows(lost.client, runtime).setKeep("docs", 86_400_000, "");
+    const source = await lost.save();
+    const starts = [];
+    for (const path of ["/docs/urgent", "/", "/"]) {
+      await store.restore(source, { path });
+      starts.push((await store.buckets.readSettings("docs")).keep.sinceMs);
+    }
+    expect([starts[0] < starts[1], starts[2]]).toEqual([true, starts[1]]);
+    expect(await datesOf(store, "docs")).toEqual(await datesOf(lost, "docs"));
+  },
+);
 
 test("declared users yield one by one, and a changed user with a revoked secret stops the restore", async () => {
   await using lost = await startProvisioned();
@@ -126,32 +129,38 @@ test.if(LONG)("a user that was changed here stays in its group, beside one that 
   expect(await reads(store, ...own, BERT, ANNA)).toEqual([200, 200, 200, 403]);
 });
 
-test.if(LONG)("the users of the newest restored generation stay, in either order, and at a first start with the file", async () => {
-  await using lost = await startProvisioned();
-  await lost.start(USERS);
-  await lost.ok("PUT", "/docs/a", "saved");
-  const dora = await lost.users.add("dora", { policies: ["readonly"] });
-  await lost.keys.create({ name: "app", role: "writer", prefixes: ["/"], untilMs: 0 });
-  const older = await lost.save();
-  const anna = await lost.users.setSecret("anna");
-  for (const name of ["bert", "dora"]) await lost.users.remove(name);
-  await lost.keys.revoke("app");
-  const newer = await lost.save();
+test.if(LONG)(
+  "the users of the newest restored generation stay, in either order, and at a first start with the file",
+  async () => {
+    await using lost = await startProvisioned();
+    await lost.start(USERS);
+    await lost.ok("PUT", "/docs/a", "saved");
+    const dora = await lost.users.add("dora", { policies: ["readonly"] });
+    await lost.keys.create({ name: "app", role: "writer", prefixes: ["/"], untilMs: 0 });
+    const older = await lost.save();
+    const anna = await lost.users.setSecret("anna");
+    for (const name of ["bert", "dora"]) await lost.users.remove(name);
+    await lost.keys.revoke("app");
+    const newer = await lost.save();
 
-  for (const [first, second] of [[older, newer], [newer, older]]) {
-    await using store = await startProvisioned();
-    await store.restore(first);
-    const { id } = (await readUsers(store.client, runtime)).users.get("anna");
-    if (first === older) {
-      await expect(store.restore(second)).rejects.toThrow(/"app".*qdfs key revoke/);
-      await store.keys.revoke("app");
+    for (const [first, second] of [
+      [older, newer],
+      [newer, older],
+    ]) {
+      await using store = await startProvisioned();
+      await store.restore(first);
+      const { id } = (await readUsers(store.client, runtime)).users.get("anna");
+      if (first === older) {
+        await expect(store.restore(second)).rejects.toThrow(/"app".*qdfs key revoke/);
+        await store.keys.revoke("app");
+      }
+      expect((await store.restore(second)).failures).toEqual([]);
+      expect(await store.start(USERS)).toBe("");
+      expect(await reads(store, ANNA, BERT, dora, anna, CARL)).toEqual([403, 403, 403, 200, 200]);
+      expect((await readUsers(store.client, runtime)).users.get("anna").id).toBe(id);
     }
-    expect((await store.restore(second)).failures).toEqual([]);
-    expect(await store.start(USERS)).toBe("");
-    expect(await reads(store, ANNA, BERT, dora, anna, CARL)).toEqual([403, 403, 403, 200, 200]);
-    expect((await readUsers(store.client, runtime)).users.get("anna").id).toBe(id);
-  }
-});
+  },
+);
 
 test("a store with older files gets no users by default, and after --activate its declared buckets stay", async () => {
   await using lost = await startProvisioned();
@@ -185,3 +194,21 @@ test("the doctor reports an interrupted restore, and --adopt refuses until it ha
   expect(await findings()).toEqual([]);
   await store.save(adoption);
 });
+
+test.if(LONG).each([true, false])(
+  "pruning continues after a restore (the new store has started with a file: %p)",
+  async (hasFile) => {
+    const onlyAnna = `prune = true\n${DOCS}${user("anna", "ANNA_SECRET")}`;
+    await using lost = await startProvisioned();
+    await using store = await startProvisioned();
+    await lost.start(`prune = true\n${USERS}`);
+    await lost.start(onlyAnna + user("bert", "BERT_SECRET"));
+    await lost.ok("PUT", "/docs/a", "saved");
+    if (hasFile) await store.start(onlyAnna);
+    expect((await store.restore(await lost.save())).warnings.includes("the user bert")).toBe(hasFile);
+    if (hasFile) expect(await store.start(onlyAnna)).toContain("users.bert");
+    expect(await reads(store, ANNA, BERT, CARL)).toEqual([200, 200, 403]);
+    await store.apply(onlyAnna + user("carl", "KEY_SECRET"));
+    expect(await reads(store, ANNA, BERT, CARL)).toEqual([200, 403, 200]);
+  },
+);
