@@ -9,6 +9,8 @@ import { emptyRecord, type ProvisionRecord, provisionRegister } from "../../fron
 import { among, type FieldName, namesOf, pathOf } from "../../host/provisioning/outline.ts";
 import type { Declaration } from "./declaration.ts";
 import { type Plan, planChanges, type Target } from "./plan.ts";
+import { referenceWarnings } from "./references.ts";
+import { revivalWarnings } from "./revivals.ts";
 import { afterBeginning, afterProgress, afterSuccess, isIdle, type Run, skippedWarnings, unrelatedFile } from "./run.ts";
 import { successionOf } from "./succession.ts";
 
@@ -57,9 +59,9 @@ async function tryApplying(
   const found = await lease.read();
   const record = found?.value ?? emptyRecord(target.runtime.random.hex(32));
   const run: Run = { ...successionOf(record, declaration, server), record, declaration, server, host: hostname() };
-  const skipped = skippedWarnings(run);
+  const aboutFile = [...skippedWarnings(run), ...(await referenceWarnings(target, run))];
   if (isIdle(run) && (dryRun || afterSuccess(record, run, () => true, []) === record))
-    return { differences: [], losses: [], warnings: skipped };
+    return { differences: [], losses: [], warnings: aboutFile };
   // What another run has half done is no basis for a plan.
   if (record.holder !== "" && !dryRun && !lease.isHeldIn(record)) {
     if ((await lease.tryAcquire(found, record)) !== undefined) await lease.release({});
@@ -68,7 +70,12 @@ async function tryApplying(
   const unrelated = unrelatedFile(run);
   if (unrelated !== undefined && !yes && !dryRun) throw unrelated;
   const plan = await planChanges(target, run);
-  const outcome = { ...plan, losses: [unrelated ?? [], plan.losses].flat(), warnings: [...skipped, ...plan.warnings] };
+  const revivals = revivalWarnings(record, declaration.source.name, plan.differences);
+  const outcome = {
+    ...plan,
+    losses: [unrelated ?? [], plan.losses].flat(),
+    warnings: [...aboutFile, ...plan.warnings, ...revivals],
+  };
   if (dryRun || (plan.differences.length === 0 && afterPlan(record, run, plan) === record)) return outcome;
   if (plan.losses[0] !== undefined && !yes) throw plan.losses[0];
   const created = plan.differences.flatMap(({ entry, before }) => (entry.kind === "buckets" && !before ? entry.name : []));

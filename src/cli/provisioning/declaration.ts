@@ -35,6 +35,7 @@ import { isTable, type Table } from "../config/toml-file.ts";
 import { nearestOf } from "../parsing/nearest.ts";
 import { documentIn, timeText, xmlIn } from "./documents.ts";
 import { Place, type Source } from "./source.ts";
+import { textAt } from "./spelling.ts";
 
 export interface Declaration {
   readonly source: Source;
@@ -45,6 +46,8 @@ export interface Declaration {
   readonly publicByFlag: ReadonlySet<string>;
   /** Whether grants may name buckets that do not exist, because the server's mirror creates them later. */
   readonly awaitsBuckets: boolean;
+  /** The buckets that the server's flags create. */
+  readonly bucketsOfFlags: readonly string[];
 }
 
 export interface Surroundings {
@@ -95,7 +98,14 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
   );
   requireNoneAbsent(entries, root.place);
   const publicByFlag = new Set(surroundings.buckets?.flatMap(({ name, publicRead }) => (publicRead ? name : [])));
-  return { source, entries, prunes, publicByFlag, awaitsBuckets: surroundings.hasMirror ?? false };
+  return {
+    source,
+    entries,
+    prunes,
+    publicByFlag,
+    bucketsOfFlags: surroundings.buckets?.map(({ name }) => name) ?? [],
+    awaitsBuckets: surroundings.hasMirror ?? false,
+  };
 }
 
 /** An entry cannot refer to one that the file removes. */
@@ -158,9 +168,9 @@ function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundi
     "public-acls": fields.get("public-acls", oneOf("ignore", "honor")),
     versions: fields.get("versions", toggle),
     trash: fields.get("trash", toggle),
-    quota: fields.get("quota", (given, at) => (isOff(given) ? null : parseSize(text(given, at)))),
+    quota: fields.get("quota", (given, at) => (isOff(given) ? null : parseSize(amount(given, at)))),
     strict: fields.get("strict", toggle),
-    keep: fields.get("keep", (given, at) => (isOff(given) ? 0 : parseKeep(text(given, at)))),
+    keep: fields.get("keep", (given, at) => (isOff(given) ? 0 : parseKeep(amount(given, at)))),
     "object-lock": fields.get("object-lock", (given, at) => (isOff(given) ? null : objectLockIn(xmlIn(given, OBJECT_LOCK, at)))),
     lifecycle: fields.get("lifecycle", rules(LIFECYCLE, lifecycleIn)),
     cors: fields.get("cors", rules(CORS, corsRulesIn)),
@@ -242,8 +252,13 @@ function table(given: unknown, place: Place): Table {
 }
 
 function text(given: unknown, place: Place): string {
-  if (typeof given === "string" || typeof given === "number") return String(given);
+  if (typeof given === "string" || typeof given === "number") return textAt(given, place);
   throw place.mistake("this takes a string");
+}
+
+/** A size or a duration. Here, 1_000 is the same as 1000. */
+function amount(given: unknown, place: Place): string {
+  return typeof given === "number" ? String(given) : text(given, place);
 }
 
 function toggle(given: unknown, place: Place): boolean {
@@ -261,8 +276,8 @@ function oneOf<const Word extends string>(...words: readonly Word[]): Parser<Wor
 }
 
 function names(given: unknown, place: Place): readonly string[] {
-  const items: readonly unknown[] = Array.isArray(given) ? given : [given];
-  return [...new Set(items.map((item) => text(item, place).trim()))].sort();
+  const items = Array.isArray(given) ? given.map((item, index) => text(item, place.at(String(index)))) : [text(given, place)];
+  return [...new Set(items.map((item) => item.trim()))].sort();
 }
 
 /** Accepts `photos`, `/photos/2026`, `s3://photos/` and `photos/2026/*`. */

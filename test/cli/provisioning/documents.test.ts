@@ -20,6 +20,14 @@ test.each(["2024.10", "2024", "12345678901234567890"])("the prefix %s stays as i
     expect(valuesOf(text)).toMatchObject(expected(prefix));
 });
 
+test("names stay as they are written, and a size is still a number", () => {
+  expect(valuesOf("[groups.g]\nread = [2024.10, 2025]\nmembers = 1_000")).toMatchObject({
+    read: ["2024.10", "2025"],
+    members: ["1_000"],
+  });
+  expect(valuesOf("[buckets.abc]\nquota = 1_000")).toMatchObject({ quota: 1000 });
+});
+
 test("megabytes of dotted keys are refused with their line, but dots in strings and comments are not", () => {
   const dots = "a.".repeat(1_000_000);
   for (const text of [`${dots}a = 1`, `[${dots}a]`, `${'"a".'.repeat(500_000)}a = 1`, `a = ${"[".repeat(1_000_000)}`])

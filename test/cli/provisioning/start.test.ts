@@ -213,7 +213,7 @@ test("an expired key, a deleted bucket and the future bucket of a mirror hold up
   expect(await store.start(text(2020, '"later", "abc/a"'), { hasMirror: true })).toContain(
     "key is not created, because it has expired",
   );
-  expect(await store.start(text(2999, '"later"'))).toBe("applied 2 changes from QDFS_PROVISION_TEXT");
+  expect(await store.start(text(2999, '"later"'))).toMatch(/relies on \[buckets\.later\].*\napplied 2 changes from \w+$/);
 });
 
 test("a machine waits for the root key, and a user that a start creates again has the rights of a bucket's policy", async () => {

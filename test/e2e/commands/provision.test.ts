@@ -80,10 +80,14 @@ test("a server is ready only with its file applied, and the command previews, ap
   });
   writeFileSync(path, file('trash = "off"'));
   expect(await run("provision", path)).toMatchObject({ exit: Exit.PRECONDITION, stderr: expect.stringContaining(`${path}:2:`) });
+  writeFileSync(path, `${file('trash = "off"')}enabled = false`);
+  const disabled = expect.stringContaining("change user anna\n  enabled: ");
+  expect(await run("provision", "--if-changed")).toMatchObject({ exit: Exit.PRECONDITION, stdout: disabled });
   expect(await run("provision", path, "--yes")).toMatchObject({ exit: 0, stdout: "change bucket photos\n  trash: on -> off\n" });
   expect((await run("provision", "--export")).stdout).toContain(
     '[buckets.photos]\ntrash = "off"\nquota = "2GiB"\nstrict = "on"\n',
   );
+  for (const verb of ["secret", "rm"]) expect((await run("user", verb, "anna")).stderr).toContain(`${path} still declares`);
 });
 
 test.if(WITH_MACHINES)("three machines that start at once apply the file once", async () => {
