@@ -14,7 +14,7 @@ type Paths = readonly { readonly path: Path }[];
  */
 export async function removesEverything(client: Client, typed: Paths, targets: Paths, recursive: boolean): Promise<boolean> {
   const doomed = new Set(targets.map(({ path }) => path));
-  if (doomed.has(ROOT)) return (await Array.fromAsync(client.list(ROOT, { limit: 1 }))).length > 0;
+  if (doomed.has(ROOT)) return (await Array.fromAsync(client.list(ROOT, { recursive: true, limit: 1 }))).length > 0;
   const [named, reached] = [topNames(typed), topNames(targets)];
   const hasTopPattern = [...reached].some((name) => !named.has(name));
   if (!hasTopPattern && !(recursive && reached.size > 1)) return false;

@@ -52,6 +52,11 @@ async function follow(text: string, verb: string): Promise<void> {
   await cluster.ok(command.trim().split(" "), ELSEWHERE);
 }
 
+async function leftovers(): Promise<unknown[]> {
+  const { findings } = JSON.parse((await cluster.run(["doctor", "--json"])).stdout);
+  return findings.filter(({ kind }) => kind === "leftover-bucket-settings");
+}
+
 test.each([
   ["-r /", true],
   ["-rf /*", true],
@@ -109,9 +114,13 @@ test("a sync of the whole cluster that deletes no bucket does not warn", async (
   expect(await files()).toEqual(FILES);
 });
 
-test("a token for one folder still deletes it", async () => {
+test("a token for one folder still deletes it, and learns no names of buckets", async () => {
   const [limited] = await cluster.rows<{ token: string }>(["token", "create", "--role", "writer", "--prefix", "/docs/team"]);
   const address = limited?.token ?? "";
+  const other = await connect({ addresses: [address] });
+  expect([await other.bucketNames(), await client.bucketNames()]).toEqual([[], ["photos"]]);
+  await other.close();
+  expect((await cluster.run(["rm", "-r", "--supernode", address, "/"])).stderr).toStartWith("qdfs: ACCESS_DENIED");
   const { stderr } = await cluster.ok(["rm", "-r", "/docs/team"], { env: { QDFS_SUPERNODE: address } });
   expect(stderr).toBe("1 file deleted\n");
 });
@@ -131,21 +140,25 @@ test("the warning names the buckets without a trash, hides a token, and its undo
   await buckets.remove("cache", "");
 });
 
-test("rm -r names the settings of a deleted bucket, even after a purge, until bucket rm deletes them", async () => {
+test("rm -r and doctor name the settings of a deleted bucket, even after a purge, until bucket rm deletes them", async () => {
   await buckets.change("photos", () => ({ lifecycle: [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }] }), "");
   await buckets.create("plain", "");
   expect((await cluster.ok(["rm", "-r", "/plain", "/photos/*"])).stderr).not.toContain("warning");
+  expect(await leftovers()).toEqual([]);
   const { stderr } = await cluster.ok(["rm", "-r", "home:/photos"]);
   expect(stderr).toContain("new files under that name: public access, lifecycle rules\n");
   await cluster.ok(["purge", "--trash", "/photos"]);
+  expect(await leftovers()).toMatchObject([{ severity: "warning", examples: ["photos: public access, lifecycle rules"] }]);
   await follow(stderr, "bucket rm");
   expect(await buckets.readSettings("photos")).toBeUndefined();
+  expect(await leftovers()).toEqual([]);
 });
 
 test("a bucket with versions, which bucket rm refuses, gets advice that works", async () => {
   await cluster.ok(["bucket", "create", "versioned", "--versions", "on"]);
   await client.put("/versioned/a", Buffer.from("x"));
   const { stderr } = await cluster.ok(["rm", "-r", "home:/versioned"]);
+  expect(await leftovers()).toMatchObject([{ severity: "note", examples: ["versioned: versioning"] }]);
   await follow(stderr, "mkdir");
   expect((await buckets.list()).map(({ name }) => name)).toContain("versioned");
 });

@@ -70,7 +70,13 @@ export class RmCommand extends WriteCommand {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
       if (await removesEverything(client, wanted, targets, this.recursive).catch(ignoreFailure)) {
         const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
-        await warnOfEmptying(client, output, this, "every file under /, in all buckets");
+        const isLimited = client.grant?.prefixes.includes(ROOT) === false;
+        await warnOfEmptying(
+          client,
+          output,
+          this,
+          `every file under /${isLimited ? " that your token covers" : ", in all buckets"}`,
+        );
       }
       return await forEachItem(output, targets, async ({ path }) => {
         const removeOne = () =>

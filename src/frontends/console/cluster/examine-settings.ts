@@ -10,6 +10,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
 import { keepingBuckets } from "../../buckets/keeping.ts";
+import { allLeftovers } from "../../buckets/leftovers.ts";
 import { movedWithAcls } from "../../buckets/minio-acls.ts";
 import { partialQuotas } from "../../buckets/partial-quotas.ts";
 import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
@@ -47,6 +48,7 @@ export async function examineSettings(
     endedAllows: await endedAllows(client, runtime),
     lapsedPolicies: await lapsedPolicies(client, runtime),
     invalidBuckets: await invalidBuckets(client, runtime),
+    leftoverBuckets: buckets && (await allLeftovers(client, runtime, buckets)),
     keeping: await keepingBuckets(client, runtime),
     partialQuotas: await partialQuotas(client, runtime),
     policyWarnings: await storedPolicyWarnings(client, runtime),
