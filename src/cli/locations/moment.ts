@@ -5,7 +5,7 @@ import { missingThen } from "../../client/files/past.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { typedName } from "../../core/base/path.ts";
-import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { markerOf } from "../../core/base/register-name.ts";
 import { formatTime } from "../../core/base/units.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
 import type { Version } from "../../core/wire/messages.ts";
@@ -13,6 +13,7 @@ import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { ambiguityOf, coverageOf, type PastStore } from "../../frontends/past/coverage.ts";
 import { parseMoment } from "../flags/at-flag.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
+import { type Candidate, candidatesOf } from "./patterns.ts";
 import type { TypedFile } from "./typed-files.ts";
 
 export class Moment {
@@ -66,13 +67,13 @@ export class Moment {
   }
 
   /** The candidates for patterns: the files and directories of that time. With `orNow`, those of today count, too. */
-  async *names(directory: Path, { orNow = false, filesOnly = false } = {}): AsyncIterable<Path> {
+  async *names(directory: Path, { orNow = false, filesOnly = false } = {}): AsyncIterable<Candidate> {
     await this.check(directory);
     const listing = this.store.client.past(directory, this.atMs);
     for await (const { path, past, now, isDropped } of listing) {
       if (past === undefined && !(isDropped && (await this.mayLackVersion(path))) && !(orNow && now !== undefined)) continue;
       if (filesOnly) yield path;
-      else yield* [...directoriesAbove(path), unmarked(path)].filter((name) => name.length > directory.length);
+      else yield* candidatesOf(path, directory);
     }
     sayIncomplete(this.#output, listing);
   }

@@ -4,7 +4,7 @@ import type { Client } from "../../client/connect.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { isExact, ROOT } from "../../core/base/path.ts";
-import { isAtOrBelow, unmarked } from "../../core/base/register-name.ts";
+import { directoriesAbove, isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 
 const SPECIAL = /[*?[{\\]/;
 
@@ -12,9 +12,20 @@ export function looksLikePattern(text: string): boolean {
   return !isExact(text) && SPECIAL.test(text);
 }
 
-/** Parses what the user has typed, and marks exact names, in which nothing is a pattern. */
+interface TypedItem {
+  readonly path: Path;
+  /** Nothing in an exact name is a pattern. */
+  readonly isExact: boolean;
+  /** As in a shell, a pattern that ends with a slash matches only directories. */
+  readonly endsWithSlash: boolean;
+}
+
+/** Something that a pattern may match: the name of a file or marker, or a directory. */
+export type Candidate = Path | { readonly directory: Path };
+
+/** Parses what the user has typed, and keeps what `expanded` must know about its spelling. */
 export function typedItems<Item>(texts: readonly string[], parse: (text: string) => Item) {
-  return texts.map((text) => ({ ...parse(text), isExact: isExact(text) }));
+  return texts.map((text) => ({ ...parse(text), isExact: isExact(text), endsWithSlash: text.endsWith("/") }));
 }
 
 /**
@@ -23,11 +34,11 @@ export function typedItems<Item>(texts: readonly string[], parse: (text: string)
  * A pattern that matches nothing stays.
  * @param candidates what is in a directory, and with `isDeep` also below it; by default, all files and directories that exist
  */
-export async function expanded<Item extends { readonly path: Path; readonly isExact: boolean }>(
+export async function expanded<Item extends TypedItem>(
   client: Client,
   items: readonly Item[],
-  candidates: (directory: Path, isDeep: boolean, item: Item) => AsyncIterable<Path> = (directory, isDeep) =>
-    existing(client, directory, isDeep),
+  candidates: (directory: Path, isDeep: boolean, item: Item) => AsyncIterable<Candidate> = (directory, isDeep, item) =>
+    existing(client, directory, isDeep, item),
 ): Promise<readonly Item[]> {
   const all = await Promise.all(
     items.map(async (item) => {
@@ -37,14 +48,29 @@ export async function expanded<Item extends { readonly path: Path; readonly isEx
       const isDeep = item.path.slice(plain.length).includes("/");
       const glob = new Bun.Glob(item.path);
       const found = new Set<Path>();
-      for await (const path of candidates(directory, isDeep, item)) {
+      for await (const candidate of candidates(directory, isDeep, item)) {
+        const path = pathOf(candidate);
         if (isAtOrBelow(path, item.path)) return [item];
-        if (glob.match(path)) found.add(path);
+        if (glob.match(path) && hasWantedKind(candidate, item)) found.add(path);
       }
       return found.size === 0 || (await isKnownName(client, item.path)) ? [item] : [...found].map((path) => ({ ...item, path }));
     }),
   );
   return all.flat();
+}
+
+function pathOf(candidate: Candidate): Path {
+  return typeof candidate === "string" ? candidate : candidate.directory;
+}
+
+function hasWantedKind(candidate: Candidate, { endsWithSlash }: TypedItem): boolean {
+  return !endsWithSlash || typeof candidate !== "string" || isMarker(candidate);
+}
+
+/** The candidates that a listed name stands for: itself, and the directories between `top` and it, which may have no markers. */
+export function candidatesOf(name: Path, top: Path): readonly Candidate[] {
+  const directories = directoriesAbove(name).filter((directory) => directory.length > top.length);
+  return [...directories.map((directory) => ({ directory })), ...(isMarker(name) ? [] : [name])];
 }
 
 /** Whether a path exists or is in the trash. The file's replicas are asked directly, because a listing can be incomplete. */
@@ -53,6 +79,9 @@ async function isKnownName(client: Client, path: Path): Promise<boolean> {
   return (await Array.fromAsync(client.trash(path, { limit: 1, withEmpty: true }))).length > 0;
 }
 
-async function* existing(client: Client, directory: Path, isDeep: boolean): AsyncIterable<Path> {
-  for await (const { path } of client.list(directory, { recursive: isDeep })) yield unmarked(path);
+async function* existing(client: Client, directory: Path, isDeep: boolean, item: TypedItem): AsyncIterable<Candidate> {
+  // With **, a pattern reaches the files at every depth by itself, and scripts pass it to commands that refuse directories.
+  const addsDirectories = item.endsWithSlash || !item.path.includes("**");
+  for await (const { path, directory: isDirectory } of client.list(directory, { recursive: isDeep }))
+    yield* addsDirectories ? candidatesOf(isDirectory ? markerOf(unmarked(path)) : path, directory) : [unmarked(path)];
 }

@@ -4,7 +4,7 @@ import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
-import { directoriesAbove, isMarker } from "../../../core/base/register-name.ts";
+import { isMarker } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
 import type { ListEntry, Version } from "../../../core/wire/messages.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
@@ -13,7 +13,7 @@ import { author } from "../../../host/local/author.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { openMoment } from "../../locations/open-moment.ts";
-import { expanded, typedItems } from "../../locations/patterns.ts";
+import { type Candidate, candidatesOf, expanded, typedItems } from "../../locations/patterns.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
@@ -108,7 +108,7 @@ export class RestoreCommand extends WriteCommand {
       }
       const report = new BatchReport(output);
       const restoreOne = await restorer(client, output, !this.noVerify);
-      const locations = (directory: Path) => withDirectories(restorable(client, directory, false, this.moved));
+      const locations = (directory: Path) => withDirectories(restorable(client, directory, false, this.moved), directory);
       for (const { path } of await expanded(client, wanted, locations))
         await restoreTrash(client, output, report, path, this.moved, restoreOne);
       output.notice(`${formatFiles(report.done)} restored`);
@@ -129,11 +129,8 @@ async function* restorable(client: Client, directory: Path, orExists: boolean, w
 }
 
 /** Each path, after all directories above it. */
-async function* withDirectories(paths: AsyncIterable<Path>): AsyncIterable<Path> {
-  for await (const path of paths) {
-    yield* directoriesAbove(path);
-    if (!isMarker(path)) yield path;
-  }
+async function* withDirectories(names: AsyncIterable<Path>, top: Path): AsyncIterable<Candidate> {
+  for await (const name of names) yield* candidatesOf(name, top);
 }
 
 async function restoreTrash(
