@@ -22,8 +22,9 @@ export async function uploadNamed(
   const placeOf = (location: string): Path =>
     recursive && basename(location) === "." ? ROOT : ROOT + storedName(basename(location) || ".");
   const sideOf = (some: readonly string[]): LocalSide => new LocalSide(".", { follow, named: { locations: some, recursive } });
-  const claims = new TargetClaims([...new Set(locations)].map(placeOf), { code: "BAD_PATH" });
-  const { apart = [], shared = [] } = Object.groupBy(locations, (one) => (claims.isShared(placeOf(one)) ? "shared" : "apart"));
+  const distinct = [...new Set(locations)]; // Several patterns may match the same file.
+  const claims = new TargetClaims(distinct.map(placeOf), { code: "BAD_PATH" });
+  const { apart = [], shared = [] } = Object.groupBy(distinct, (one) => (claims.isShared(placeOf(one)) ? "shared" : "apart"));
   if (shared.length === 0) return (await upload(sideOf(apart))).finish();
 
   const claim = async (location: string): Promise<void> => {
