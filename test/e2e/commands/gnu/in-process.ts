@@ -1,0 +1,39 @@
+/** Runs a command line in the test's process, which costs a fraction of starting the executable. */
+import { spyOn } from "bun:test";
+import { runCommandLine } from "../../../../src/cli/entry/run.ts";
+
+/** A command expects its process to end, so it never removes its listeners for these events. */
+const EVENTS: readonly (readonly [NodeJS.EventEmitter, string])[] = [
+  [process, "SIGINT"],
+  [process, "SIGTERM"],
+  [process.stdout, "error"],
+];
+
+/** This changes the state of the process while the command runs, so calls must not overlap. */
+export async function runInProcess(
+  args: readonly string[],
+  cwd: string,
+  env: Readonly<Record<string, string>>,
+): Promise<{ exit: number; output: string }> {
+  let output = "";
+  const capture = (text: unknown, done?: unknown): boolean => {
+    output += text;
+    if (typeof done === "function") done();
+    return true;
+  };
+  const before = { cwd: process.cwd(), env: process.env, listeners: EVENTS.flatMap(([from, event]) => from.listeners(event)) };
+  const spies = [process.stdout, process.stderr].map((stream) => spyOn(stream, "write").mockImplementation(capture));
+  try {
+    process.chdir(cwd);
+    process.env = { ...env };
+    const exit = await runCommandLine(args);
+    return { exit, output };
+  } finally {
+    process.chdir(before.cwd);
+    process.env = before.env;
+    for (const spy of spies) spy.mockRestore();
+    for (const [from, event] of EVENTS)
+      for (const listener of from.listeners(event))
+        if (!before.listeners.includes(listener)) from.off(event, listener as () => void);
+  }
+}
