@@ -58,7 +58,7 @@ async function tryApplying(
 ): Promise<Outcome | undefined> {
   const found = await lease.read();
   const record = found?.value ?? emptyRecord(target.runtime.random.hex(32));
-  const run: Run = { ...successionOf(record, declaration, server), record, declaration, server, host: hostname() };
+  const run: Run = { ...successionOf(record, declaration, server, hostname()), record, declaration, server };
   const aboutFile = [...skippedWarnings(run), ...(await referenceWarnings(target, run))];
   if (isIdle(run) && (dryRun || afterSuccess(record, run, () => true, []) === record))
     return { differences: [], losses: [], warnings: aboutFile };

@@ -1,7 +1,6 @@
 /** One attempt to apply a provisioning file: what it has to say about the file's age, and how it changes the record. Pure. */
 import {
   type Claim,
-  claimOf,
   type ProvisionRecord,
   withClaims,
   withOrigin,
@@ -21,8 +20,6 @@ export interface Run extends Succession {
   readonly declaration: Declaration;
   /** See ApplyOptions. */
   readonly server: string | undefined;
-  /** The name of the host on which the file was read. */
-  readonly host: string;
 }
 
 /** Whether the record alone shows that a start has nothing to change and nothing to note. */
@@ -90,18 +87,14 @@ export function afterSuccess(
 function withVersion(current: ProvisionRecord, run: Run): ProvisionRecord {
   const { server, versions, isOlder } = run;
   const claims = versions.map((version) => ({ ...version, isApplied: !isOlder }));
-  const record = server === undefined ? current : withOrigin(current, server, originOf(run));
+  const record = server === undefined ? current : withOrigin(current, server, run.origin);
   return withReadersAt(withClaims(record, server, claims), run, claims);
 }
 
 /** The servers that read this very file have these values now. So their next start takes a return to earlier ones for an edit. */
 function withReadersAt(current: ProvisionRecord, run: Run, claims: readonly Claim[]): ProvisionRecord {
-  const own = originOf(run);
+  const own = run.origin;
   const readers = current.servers.filter(({ name, origin }) => own !== undefined && origin === own && name !== run.server);
   const seen = claims.map(({ field, value }) => ({ field, value, isApplied: false }));
   return readers.reduce((record, { name }) => withClaims(record, name, seen), current);
-}
-
-function originOf({ record, host, declaration: { source } }: Run): string | undefined {
-  return source.path && claimOf(record, "files", source.path, "host", host).value;
 }

@@ -26,6 +26,8 @@ export interface Succession {
   readonly stated: readonly Field[];
   /** The digests of this version, under the file's name and, with `prune`, as the main file. */
   readonly versions: readonly Claim[];
+  /** The digest of the host and the path at which the file was read. */
+  readonly origin: string | undefined;
   /** Whether a newer version has been applied. Such a file neither drops nor adopts anything. */
   readonly isOlder: boolean;
   /** The main file that this one would replace, if the two share no entry. */
@@ -37,9 +39,15 @@ export interface Succession {
   readonly abandoned: readonly FieldName[];
 }
 
-export function successionOf(record: ProvisionRecord, declaration: Declaration, server: string | undefined): Succession {
-  const { prunes } = declaration;
-  const { isEdited, ...age } = ageOf(record, declaration, server);
+export function successionOf(
+  record: ProvisionRecord,
+  declaration: Declaration,
+  server: string | undefined,
+  host: string,
+): Succession {
+  const { prunes, source } = declaration;
+  const origin = source.path && claimOf(record, "files", source.path, "host", host).value;
+  const { isEdited, ...age } = ageOf(record, declaration, server, origin);
   if (age.isOlder) return { ...age, unrelated: undefined, predecessor: undefined, withdrawn: [], abandoned: [] };
   const isStated = among(age.stated.map(({ name }) => name));
   const isRelated = (outline: Outline): boolean => outline.some(([kind, name]) => isStated({ kind, name, field: "absent" }));
@@ -68,7 +76,8 @@ function ageOf(
   record: ProvisionRecord,
   { source, entries, prunes }: Declaration,
   server: string | undefined,
-): Pick<Succession, "stated" | "versions" | "isOlder"> & { readonly isEdited: boolean } {
+  origin: string | undefined,
+): Pick<Succession, "origin" | "stated" | "versions" | "isOlder"> & { readonly isEdited: boolean } {
   // A new secret does not make an old file a new one.
   const content = Object.fromEntries(
     entries.map(({ kind, name, values }) => [`${kind} ${name}`, { ...values, "secret-key": "" }]),
@@ -77,7 +86,13 @@ function ageOf(
   const main = claimOf(record, "files", "", "main", content);
   const versions = prunes ? [named, main] : [named];
   const fields = statedFields(record, entries, server);
-  if (server === undefined) return { stated: fields, versions, isOlder: false, isEdited: true };
+  if (server === undefined) return { stated: fields, origin, versions, isOlder: false, isEdited: true };
+  // A server's first run has no places in the histories. But if this very file has changed since it was applied, that is an edit.
+  const isFirstRun = placeOf(record, named, server) === "unknown";
+  if (isFirstRun && origin && record.files?.some((file) => file.origin === origin && file.version !== named.value)) {
+    const stated = withDue(fields, (field) => field.standing === "replaced" && !isCredential(field));
+    return { stated, origin, versions, isOlder: false, isEdited: true };
+  }
 
   const own = prunes ? main : named;
   const standings = versions.map((version) => standingOf(record, version, server));
@@ -88,8 +103,17 @@ function ageOf(
   const isEdited = standings.includes("new");
   // A file without `prune` may date from before the pruning, unless its server has had the present main file.
   const declaresAgain = !isOlder && (prunes || (isEdited && placeOf(record, main, server) === "latest"));
-  const stated = fields.map((field): Field => (field.isPruned && declaresAgain ? { ...field, standing: "new" } : field));
-  return { stated, versions, isOlder, isEdited };
+  const stated = withDue(fields, ({ isPruned }) => isPruned && declaresAgain);
+  return { stated, origin, versions, isOlder, isEdited };
+}
+
+/** Whether applying the field could bring back a secret or an entry that another file has revoked. */
+function isCredential({ name, entry, isPruned }: Field): boolean {
+  return name.field === "secret-key" || (name.field === "absent" && !entry.values.absent && !isPruned);
+}
+
+function withDue(fields: readonly Field[], isDue: (field: Field) => boolean): readonly Field[] {
+  return fields.map((field) => (isDue(field) ? { ...field, standing: "new" } : field));
 }
 
 /** Dropping a line such as `cors = "off"` or `absent = true` withdraws nothing, whatever others have stored since. */
@@ -97,10 +121,6 @@ function declaredNothing(record: ProvisionRecord, { kind, name, field }: FieldNa
   const was = (value: unknown): boolean => standingOf(record, claimOf(record, kind, name, field, value)) === "latest";
   if (field === "absent") return was(true);
   return was(defaultOf(field)) || (field === "public" && was("custom"));
-}
-
-function pathOfFile({ source }: Declaration): string {
-  return source.path ?? source.name;
 }
 
 /** Files of one name in different directories, and texts from a pipe, are versions of one file only if they share an entry. */
@@ -129,7 +149,7 @@ function unlistedFiles({ file, entries, files = [] }: ProvisionRecord): readonly
 export function filesAfter(
   record: ProvisionRecord,
   declaration: Declaration,
-  { stated, isOlder, predecessor, withdrawn, abandoned }: Succession,
+  { stated, origin, versions, isOlder, predecessor, withdrawn, abandoned }: Succession,
   remaining?: readonly FieldName[],
 ): Pick<ProvisionRecord, "files" | "main"> {
   if (isOlder) return {};
@@ -137,7 +157,14 @@ export function filesAfter(
   const isStated = among(names);
   const unstated = (outline: Outline): Outline => outlineOf(namesIn(outline).filter((field) => !isStated(field)));
   const dropped = outlineOf(remaining ?? [...withdrawn, ...abandoned]);
-  const own = { ...predecessor, path: pathOfFile(declaration), stated: outlineOf(names), dropped };
+  const version = versions[0]?.value;
+  // The restarts of machines with equal files must not rewrite the record in turn.
+  const found = { path: declaration.source.path ?? declaration.source.name, origin, version };
+  const own = {
+    ...(predecessor && predecessor.version === version ? predecessor : { ...predecessor, ...found }),
+    stated: outlineOf(names),
+    dropped,
+  };
   const known = (record.files ?? []).map((file) => (file === predecessor ? own : { ...file, dropped: unstated(file.dropped) }));
   const files = newestOf(predecessor === undefined && names.length + dropped.length > 0 ? [...known, own] : known, own);
 

@@ -46,7 +46,18 @@ const Stored = v.looseObject({
   file: v.string(),
   entries: StoredOutline,
   /** What each file states, and the rights and rules that it has dropped and that the store still had at its last run. */
-  files: v.optional(v.array(v.looseObject({ path: v.string(), stated: StoredOutline, dropped: StoredOutline }))),
+  files: v.optional(
+    v.array(
+      v.looseObject({
+        path: v.string(),
+        stated: StoredOutline,
+        dropped: StoredOutline,
+        /** The digests of where the file was read, and of its version. */
+        origin: v.optional(v.string()),
+        version: v.optional(v.string()),
+      }),
+    ),
+  ),
   /** What the file with `prune` has adopted, and the dropped rights that had to stay, because they also restrict. */
   main: v.optional(v.looseObject({ adopted: StoredOutline, kept: StoredOutline })),
   /** The access keys that pruning has disabled, each with a stamp that changes when somebody enables and disables it again. */

@@ -252,10 +252,10 @@ test("without prune, the command, a start and the doctor name what was dropped, 
   expect((await store.tables()).buckets.abc).toEqual({ quota: "1GiB", strict: "on" });
 });
 
-test("a restart withdraws what the command has added to the server's own file, but does not return to an old secret", async () => {
+test.each(["", undefined])("a start follows an edit of the command's file, but keeps its secret (first: %p)", async (server) => {
   await using store = await startStore();
   const file = (...read: string[]) => ({ buckets: { abc: {} }, users: anna({ read }) });
-  await store.run(file("abc"), { server: "" });
+  await store.run(file("abc"), { server });
   await store.run(file("abc", "abc/more"), { env: { ANNA_SECRET: "a-rotated-secret" } });
   await store.run(file("abc"), { server: "" });
   expect([await store.user("anna"), await store.status(ANNA, "GET", "/abc")]).toEqual([READS, 403]);

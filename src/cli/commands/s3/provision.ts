@@ -19,8 +19,10 @@ export class ProvisionCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Applies a file that declares buckets, users, groups, policies and service accounts, in TOML or JSON. Afterwards, every stated
-      field has its stated value. What the file leaves out stays as it is. A mistake is reported with its line before anything
-      changes. FILE may be - for standard input. Without FILE and without --bucket or --root-key, the command reads the file that
+      field has its stated value. What the file leaves out stays as it is, but with \`prune = true\` at its top, the rights and
+      rules that it has dropped end. A mistake is reported with its line before anything changes.
+
+      FILE may be - for standard input. Without FILE and without --bucket or --root-key, the command reads the file that
       QDFS_PROVISION names, or the text in QDFS_PROVISION_TEXT. See docs/guides/provisioning.md.
 
       With --bucket and --root-key, it creates missing buckets and sets the root key, for a cluster whose servers are started
@@ -40,7 +42,7 @@ export class ProvisionCommand extends ClientCommand {
   readonly file = Option.String({ name: "FILE", required: false });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what the file would change, and change nothing" });
   readonly yes = Option.Boolean("--yes", false, {
-    description: "allow changes that permanently delete data, such as a shorter keep or a new lifecycle rule",
+    description: "allow changes that permanently delete data, such as a new lifecycle rule, and pruning by an unrelated file",
   });
   readonly ifChanged = Option.Boolean("--if-changed", false, {
     description: "apply only the fields that have changed in the file, as the start of a server does",
