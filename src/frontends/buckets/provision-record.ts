@@ -38,7 +38,7 @@ const Stored = v.looseObject({
   renewedAtMs: v.number(),
   /** The history of each field, by the digest of its name. A value is its digest and the indexes of the servers at that place. */
   fields: v.record(v.string(), v.array(v.tuple([v.string(), v.array(v.number())]))),
-  /** Each server, why its file could not be applied, and a digest of that file's host and path. A single server has the name "". */
+  /** Each server, why its file could not be applied, and a digest of that file's host and path. A single server is named "". */
   servers: v.array(v.looseObject({ name: v.string(), problem: v.optional(v.string()), origin: v.optional(v.string()) })),
   /** The buckets that a run has begun to create. */
   begun: v.array(v.string()),

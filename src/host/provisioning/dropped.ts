@@ -31,7 +31,7 @@ export function isRight({ kind, field }: FieldName): boolean {
   return RIGHTS[kind]?.includes(field) ?? false;
 }
 
-/** `right`: a right or a rule is in force. `dormant`: a disabled user has the right. `setting`: anything else that has an effect. */
+/** `right`: a right or a rule is in force. `dormant`: a disabled user has the right. `setting`: any other effect. */
 export type Effect = "right" | "dormant" | "setting";
 
 /** Returns a function that tells what a field does in a store with these entries. Undefined: it does nothing. */

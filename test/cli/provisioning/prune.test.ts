@@ -1,7 +1,7 @@
 /** What becomes of the lines that a provisioning file drops, with and without `prune`. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { type ApplyOptions, applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { readSource } from "../../../src/cli/provisioning/source.ts";
@@ -43,7 +43,7 @@ async function startStore() {
 
     /** Writes and applies a file. Each server has a directory of its own. */
     async run(content: object, options: ApplyOptions & { path?: string; env?: Record<string, string> } = {}) {
-      const path = join(store.s3.root, "files", options.path ?? `${options.server ?? ""}/store.json`);
+      const path = resolve(store.s3.root, "files", options.path ?? join(options.server ?? "", "store.json"));
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, JSON.stringify(content));
       const declaration = parseDeclaration(readSource(path, {}), { env: { ...SECRETS, ...options.env } });
@@ -97,7 +97,7 @@ test("pruning ends dropped rights and rules, as its dry run says, and leaves the
   expect([tables.buckets, tables.groups, await store.noted()]).toEqual([{ abc: { strict: "on" } }, { staff: {} }, []]);
 
   const after = await versions();
-  for (const server of ["", undefined]) expect(await store.run(next, { server })).toMatchObject({ differences: [], said: "" });
+  for (const server of ["", undefined]) expect(await store.run(next, { server })).toMatchObject({ differences: [], named: [] });
   expect(await versions()).toEqual(after);
 });
 
@@ -259,4 +259,14 @@ test.each(["", undefined])("a start follows an edit of the command's file, but k
   await store.run(file("abc", "abc/more"), { env: { ANNA_SECRET: "a-rotated-secret" } });
   await store.run(file("abc"), { server: "" });
   expect([await store.user("anna"), await store.status(ANNA, "GET", "/abc")]).toEqual([READS, 403]);
+});
+
+test("after a restore, an outdated file at the old path prunes nothing", async () => {
+  await using lost = await startStore();
+  await using fresh = await startStore();
+  const path = join(lost.s3.root, "store.json");
+  for (const users of [{}, anna(READS)]) await lost.run(main({ users }), { path, server: "" });
+  await fresh.restore(await lost.save());
+  expect((await fresh.run(main(), { path, server: "" })).said).toContain("prunes nothing");
+  expect(await fresh.user("anna")).toEqual(READS);
 });

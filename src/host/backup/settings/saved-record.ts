@@ -25,7 +25,8 @@ export async function recordToSave(client: Client): Promise<ProvisionRecord | un
   const record = (await provisionRegister(client).read())?.value;
   if (record === undefined) return undefined;
   const histories = Object.entries(record.fields).map(([field, history]) => [field, history.map(([value]) => [value, []])]);
-  return { ...record, fields: Object.fromEntries(histories), holder: "", renewedAtMs: 0, servers: [], begun: [] };
+  const files = record.files?.map(({ origin: _, ...file }) => file);
+  return { ...record, files, fields: Object.fromEntries(histories), holder: "", renewedAtMs: 0, servers: [], begun: [] };
 }
 
 export function recordIn({ users }: SavedSettings): ProvisionRecord | undefined {
