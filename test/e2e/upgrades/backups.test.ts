@@ -50,6 +50,9 @@ test.if(LONG).each([
   await store.ok(["bucket", "create", "photos"]);
   await store.ok(["bucket", "set", "photos", "--versions", "on", "--quota", "1GiB"]);
   await store.ok(["user", "add", "anna", "--policy", "readonly"]);
+  // With a provisioning record, the backup has a field that earlier releases must ignore.
+  await Bun.write(join(dir.path, "store.toml"), "[buckets.declared]");
+  if (first !== "0.5.0") await store.ok(["provision", join(dir.path, "store.toml")]);
   await putText(store, "/photos/large", LARGE);
   await putText(store, "/photos/note", "first");
   await store.ok(["backup", "--init", "--to", ...backup]);
@@ -65,6 +68,7 @@ test.if(LONG).each([
   await store.ok(["backup", "--verify", ...backup]);
 
   await using restored = await startCluster({ ...ONE, binary: reader });
+  await restored.ok(["restore-backup", "--from", ...backup, "--generation", "2"]);
   await restored.ok(["restore-backup", "--from", ...backup]);
   await restored.ok(["restore-backup", "--from", ...backup, "/photos", "--generation", "1", "--into", "/earlier"]);
   const text = async (path) => (await restored.run(["cat", path])).stdout.toString();
