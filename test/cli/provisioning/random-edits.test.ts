@@ -76,48 +76,45 @@ async function rightsOfNewStore(file: EditedFile, isSecure: boolean): Promise<re
   return await rightsIn(store, file);
 }
 
-test.concurrent.each(SEEDS)(
-  "after edits and restores, a store gives the rights of a new one (QDFS_FUZZ_SEED=%d)",
-  async (seed) => {
-    using dir = scratch();
-    await using machines = new AsyncDisposableStack();
-    const [path, file, isSecure] = [join(dir.path, "store.toml"), new EditedFile(seed), seed % 2 === 0];
-    const history: string[] = [];
-    let store = machines.use(await startProvisioned({ isSecure }));
-    const edit = (): void => {
-      for (let count = file.pick([1, 2, 4]); count > 0; count--) file.edit();
-    };
-    const apply = async (way: (typeof WAYS)[number]): Promise<void> => {
-      const output = await run(store, way, path, file);
-      history.push(`${way}: ${file.text}`, output);
-      expect(output, history.join("\n")).not.toMatch(/starts without|relies on/);
-      file.applied(output);
-    };
-    const loseAndRestore = async (): Promise<void> => {
-      const [backup, isFileNewer] = [await store.save(), file.pick([false, true])];
-      if (isFileNewer) edit();
-      store = machines.use(await startProvisioned({ isSecure }));
-      await run(store, "restart", path, file);
-      const { failures, warnings } = await store.restore(backup);
-      history.push(`restore, with ${isFileNewer ? "a newer" : "the same"} file: ${warnings}`);
-      expect(failures, history.join("\n")).toEqual([]);
-      await apply(isFileNewer ? "command" : "restart");
-    };
+test.each(SEEDS)("after edits and restores, a store gives the rights of a new one (QDFS_FUZZ_SEED=%d)", async (seed) => {
+  using dir = scratch();
+  await using machines = new AsyncDisposableStack();
+  const [path, file, isSecure] = [join(dir.path, "store.toml"), new EditedFile(seed), seed % 2 === 0];
+  const history: string[] = [];
+  let store = machines.use(await startProvisioned({ isSecure }));
+  const edit = (): void => {
+    for (let count = file.pick([1, 2, 4]); count > 0; count--) file.edit();
+  };
+  const apply = async (way: (typeof WAYS)[number]): Promise<void> => {
+    const output = await run(store, way, path, file);
+    history.push(`${way}: ${file.text}`, output);
+    expect(output, history.join("\n")).not.toMatch(/starts without|relies on/);
+    file.applied(output);
+  };
+  const loseAndRestore = async (): Promise<void> => {
+    const [backup, isFileNewer] = [await store.save(), file.pick([false, true])];
+    if (isFileNewer) edit();
+    store = machines.use(await startProvisioned({ isSecure }));
+    await run(store, "restart", path, file);
+    const { failures, warnings } = await store.restore(backup);
+    history.push(`restore, with ${isFileNewer ? "a newer" : "the same"} file: ${warnings}`);
+    expect(failures, history.join("\n")).toEqual([]);
+    await apply(isFileNewer ? "command" : "restart");
+  };
 
-    await apply("restart");
-    await fill(store);
-    let allowedCount = 0;
-    for (let round = 0; round < ROUNDS; round++) {
-      if (round % 2 === 1) await loseAndRestore();
-      for (let count = file.pick([1, 2, 3]); count > 0; count--) {
-        edit();
-        await apply(file.pick(WAYS));
-      }
-      const [rights, expected] = await Promise.all([rightsIn(store, file), rightsOfNewStore(file, isSecure)]);
-      expect(rights, history.join("\n")).toEqual(expected);
-      expect(await Promise.all(OBJECTS.map(store.text))).toEqual(OBJECTS);
-      allowedCount += rights.length;
+  await apply("restart");
+  await fill(store);
+  let allowedCount = 0;
+  for (let round = 0; round < ROUNDS; round++) {
+    if (round % 2 === 1) await loseAndRestore();
+    for (let count = file.pick([1, 2, 3]); count > 0; count--) {
+      edit();
+      await apply(file.pick(WAYS));
     }
-    expect(allowedCount).toBeGreaterThan(0);
-  },
-);
+    const [rights, expected] = await Promise.all([rightsIn(store, file), rightsOfNewStore(file, isSecure)]);
+    expect(rights, history.join("\n")).toEqual(expected);
+    expect(await Promise.all(OBJECTS.map(store.text))).toEqual(OBJECTS);
+    allowedCount += rights.length;
+  }
+  expect(allowedCount).toBeGreaterThan(0);
+});

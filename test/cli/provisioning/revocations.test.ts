@@ -20,7 +20,7 @@ async function warningsOf({ target }: Store, text: string, options: ApplyOptions
   return (await applyDeclaration(target, declaration, options)).warnings;
 }
 
-test.concurrent("the command and its dry run name each revocation that they undo, and a start undoes none", async () => {
+test("the command and its dry run name each revocation that they undo, and a start undoes none", async () => {
   await using store = await startProvisioned();
   const file = (members: string) =>
     `${user("anna")}${user("left")}${user("paused", "enabled = true")}${KEY}[groups.team]\nmembers = [${members}]`;
@@ -47,7 +47,7 @@ test.concurrent("the command and its dry run name each revocation that they undo
     );
 });
 
-test.concurrent("what the file itself has taken away and gives again is no undone revocation", async () => {
+test("what the file itself has taken away and gives again is no undone revocation", async () => {
   await using store = await startProvisioned();
   const full = user("anna", 'enabled = true\nread = ["abc"]');
   const texts = [
@@ -66,7 +66,7 @@ test.concurrent("what the file itself has taken away and gives again is no undon
   expect(await stillDeclared(store.client, await store.users.change(changes.removeUser("anna")))).toEqual([]);
 });
 
-test.concurrent("at a start, changes that wait for --yes hold back neither a removal nor the end of another rule", async () => {
+test("at a start, changes that wait for --yes hold back neither a removal nor the end of another rule", async () => {
   await using store = await startProvisioned();
   const rule = (ID: string, Days: number) => ({ ID, Status: "Enabled", Filter: { Prefix: ID }, Expiration: { Days } });
   const file = (more: string, ...Rules: object[]) =>
@@ -87,7 +87,7 @@ test.concurrent("at a start, changes that wait for --yes hold back neither a rem
   expect(await settings()).toEqual({ strict: "on", trash: "off", lifecycle: { Rules: [rule("a", 1)] } });
 });
 
-test.concurrent("absent = true says when it misses its entry, and is quiet when it has removed one", async () => {
+test("absent = true says when it misses its entry, and is quiet when it has removed one", async () => {
   await using store = await startProvisioned();
   const absent = async (table: string) => (await warningsOf(store, `[${table}]\nabsent = true`, {}, table)).join();
   expect(await absent("users.former")).toBe("");
@@ -101,7 +101,7 @@ test.concurrent("absent = true says when it misses its entry, and is quiet when 
   }
 });
 
-test.concurrent("a store warns of a file that would not start its replacement", async () => {
+test("a store warns of a file that would not start its replacement", async () => {
   await using old = await startProvisioned({ isSecure: true });
   await using fresh = await startProvisioned({ isSecure: true });
   await old.ok("PUT", "/uploads");
