@@ -40,6 +40,8 @@ import { textAt } from "./spelling.ts";
 export interface Declaration {
   readonly source: Source;
   readonly entries: readonly Entry[];
+  /** The entries as the file has them, even if a run holds some values back. They identify the file's version. */
+  readonly written: readonly Entry[];
   /** Whether this is the store's main file, which withdraws what it has stopped declaring. */
   readonly prunes: boolean;
   /** The buckets that the server's --bucket flags make public at every start. */
@@ -101,6 +103,7 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
   return {
     source,
     entries,
+    written: entries,
     prunes,
     publicByFlag,
     bucketsOfFlags: surroundings.buckets?.map(({ name }) => name) ?? [],

@@ -74,13 +74,13 @@ export function successionOf(
 
 function ageOf(
   record: ProvisionRecord,
-  { source, entries, prunes }: Declaration,
+  { source, entries, written, prunes }: Declaration,
   server: string | undefined,
   origin: string | undefined,
 ): Pick<Succession, "origin" | "stated" | "versions" | "isOlder"> & { readonly isEdited: boolean } {
   // A new secret does not make an old file a new one.
   const content = Object.fromEntries(
-    entries.map(({ kind, name, values }) => [`${kind} ${name}`, { ...values, "secret-key": "" }]),
+    written.map(({ kind, name, values }) => [`${kind} ${name}`, { ...values, "secret-key": "" }]),
   );
   const named = claimOf(record, "files", basename(source.name), "version", [prunes, content]);
   const main = claimOf(record, "files", "", "main", content);

@@ -270,3 +270,14 @@ test("after a restore, an outdated file at the old path prunes nothing", async (
   expect((await fresh.run(main(), { path, server: "" })).said).toContain("prunes nothing");
   expect(await fresh.user("anna")).toEqual(READS);
 });
+
+test("a file that has waited for --yes is known as an older one later", async () => {
+  await using store = await startStore();
+  await store.ok("PUT", "/abc");
+  await store.ok("PUT", "/abc/a", "data");
+  const waiting = main({ buckets: { abc: { trash: "off" } } });
+  expect(await store.start(JSON.stringify(waiting))).toContain("--yes");
+  await store.run({ ...waiting, users: anna(READS) }, { yes: true });
+  await store.start(JSON.stringify(waiting));
+  expect(await store.user("anna")).toEqual(READS);
+});
