@@ -34,7 +34,8 @@ export const GNU_DIFFERENCES = {
     Paths in the cluster never lead through a link to a directory.`,
   patterns: "In the cluster, * and ? also match a dot at the start of a name.",
   paths: "Paths in the cluster cannot contain . or .. as a name. A final / is ignored after the name of a source, and with -T.",
-  failures: "If a part of a command is refused, qdfs may do more or less of the rest.",
+  failures: `If a part of a command is refused, qdfs may do more or less of the rest. The mode of a directory moves even if some
+    of its files stay.`,
 } as const;
 
 export type Difference = keyof typeof GNU_DIFFERENCES;

@@ -72,8 +72,10 @@ function differingNames(one: Tree, other: Tree): string[] {
 function damagedNames(before: Tree, actual: Tree, expected: Tree, sourcesCompete = false): string[] {
   const has = (tree: Tree, name: string): boolean => Object.values(tree).some(({ content }) => content === before[name]?.content);
   const changed = differingNames(actual, before);
-  if (sourcesCompete) return changed.filter((name) => has(expected, name) && !has(actual, name));
-  return differingNames(actual, expected).filter(
-    (name) => changed.includes(name) && [actual, expected].some((tree) => tree[name]?.kind !== "directory"),
-  );
+  const unlikeGnu = differingNames(actual, expected);
+  const isReplacedAlike = (name: string): boolean => name in actual && !unlikeGnu.includes(name);
+  if (sourcesCompete) return changed.filter((name) => has(expected, name) && !has(actual, name) && !isReplacedAlike(name));
+  const differsInMode = (name: string): boolean =>
+    actual[name]?.kind === "directory" && [before, expected].some((tree) => tree[name]?.kind === "directory");
+  return changed.filter((name) => unlikeGnu.includes(name) && !differsInMode(name));
 }

@@ -2,7 +2,7 @@
  * Compares put, get, cp, mv and rm with GNU's cp, mv and rm: content, modes, links and success. The only exceptions are the rows
  * of the table in `qdfs help coming-from`. See test/fuzz/fuzz.ts for seeds and longer runs.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { join, resolve } from "node:path";
 import { type Difference, GNU_DIFFERENCES } from "../../../../src/cli/help/topics/coming-from.ts";
 import { connect } from "../../../../src/client/connect.ts";
@@ -42,7 +42,7 @@ const EXAMPLES: Readonly<Record<Difference, readonly [string, ...string[]]>> = {
   links: ["cp /d/f /l", "put -r l /d/"],
   patterns: ["rm /*n"],
   paths: ["cp -r /d/. /e", "rm /a.txt/", "mv -T /a.txt /new/"],
-  failures: ["cp -r /d /d/x"],
+  failures: ["cp -r /d /d/x", "cp -r /d /e/f /d"],
 };
 
 /** Commands that are easy to get wrong, and too rare among the random ones. */
@@ -52,6 +52,7 @@ const HARD_CASES = [
   "rm -r -f /*/x",
   "mv /*/f /",
   "mv /*/x /",
+  "mv /d/x /d/x/g /e",
   "get -r /* d",
   "get -r /d/f ./",
   "put -r . /e/",
@@ -90,7 +91,14 @@ describe.if(hasGnu)("compared with GNU coreutils", () => {
     await cluster.stop();
   });
 
-  const expectSame = async (scenario: Scenario): Promise<void> => expect(await mismatch(store, scenario)).toBe("");
+  // A long run abandons its last case when its time is up. That command must end before the next one begins.
+  let running = Promise.resolve("");
+  afterEach(() => Promise.allSettled([running]));
+
+  const expectSame = async (scenario: Scenario): Promise<void> => {
+    running = mismatch(store, scenario);
+    expect(await running).toBe("");
+  };
 
   test.each(HARD_CASES)("`%s` has the same result", (command) => expectSame(example(command)));
 

@@ -5,7 +5,7 @@
 import { chmodSync, existsSync, lstatSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import type { Difference } from "../../../../src/cli/help/topics/coming-from.ts";
-import { directoriesAbove } from "../../../../src/core/base/register-name.ts";
+import { directoriesAbove, isAtOrBelow } from "../../../../src/core/base/register-name.ts";
 import type { Verb } from "./scenarios.ts";
 import { readLocal } from "./trees.ts";
 
@@ -193,8 +193,21 @@ class Reference {
     return results.find(({ exit }) => exit !== 0) ?? { exit: 0, output: "" };
   }
 
+  /** A merge must be complete before mv comes to a source that overlaps an earlier one. */
+  #move(command: Transfer): Result {
+    const { flags, sources, target } = command;
+    const overlap = (one: string, other: string): boolean => isAtOrBelow(one, other) || isAtOrBelow(other, one);
+    const next = sources.findIndex((source, index) =>
+      sources.slice(0, index).some((earlier) => overlap(resolve(source), resolve(earlier))),
+    );
+    if (next === -1 || flags.includes("-T") || !isDirectory(target)) return this.#moveOrMerge(command);
+    const first = this.#moveOrMerge({ ...command, sources: sources.slice(0, next) });
+    const rest = this.#move({ ...command, sources: sources.slice(next) });
+    return { exit: first.exit || rest.exit, output: first.output + rest.output };
+  }
+
   /** Each directory that mv refuses to merge is copied and removed instead. */
-  #move({ flags, sources, target }: Transfer): Result {
+  #moveOrMerge({ flags, sources, target }: Transfer): Result {
     const result = this.#run("mv", ...flags, ...sources, target);
     if (result.exit === 0 || !this.#applies("merging")) return result;
     const failures = result.output
