@@ -23,6 +23,7 @@ import { openMoment } from "../locations/open-moment.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { TargetClaims } from "../locations/target-claims.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
+import type { Paths } from "../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
@@ -81,6 +82,9 @@ export abstract class TwoPathsCommand extends WriteCommand {
     return false;
   }
 
+  /** Called once, before the first change. `sources` are the `typed` paths with their patterns expanded. */
+  protected async checkCommand(_client: Client, _output: Output, _typed: Paths, _sources: Paths, _to: Path): Promise<void> {}
+
   /** Called before a directory is copied or moved. It may throw to refuse that, or print a warning. */
   protected async checkTree(_client: Client, _output: Output, _from: Path, _to: Path): Promise<void> {}
 
@@ -116,6 +120,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
+      await this.checkCommand(client, output, named, sources, target.path);
       const current = new Set(sources.filter(({ version }) => version === 0 && !moment).map(({ path }) => path));
       const targets = areSeveral ? sources.map(({ path }) => markerOf(target.path) + baseName(path)) : [];
       const job = { client, output, current, claims: new TargetClaims([...targets, ...current], { code: "ALREADY_EXISTS" }) };

@@ -1,10 +1,11 @@
-/** The warnings of commands that delete whole buckets. They never prompt, and never make the command fail. */
+/** The warnings of commands that delete or move whole buckets. They never prompt, and never make the command fail. */
 
 import type { Client } from "../../client/connect.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
-import { ROOT } from "../../core/base/path.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT, typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { isoTime } from "../../core/base/units.ts";
@@ -15,8 +16,11 @@ import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { leftoversAmong, mayReadSettings } from "../../frontends/buckets/leftovers.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
+import { isDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
+import { looksLikePattern } from "./patterns.ts";
 import { type ClusterChoice, sameClusterFlags } from "./same-cluster.ts";
+import type { Paths } from "./top-directory.ts";
 
 /** The longest wait for the slowest clock of the DataNodes. */
 const CLOCK_WAIT_MS_MAX = 1_000;
@@ -25,18 +29,62 @@ export interface Deletion extends ClusterChoice {
   readonly dryRun: boolean;
 }
 
+interface Move {
+  readonly what: string;
+  readonly sources: Paths;
+  readonly to: Path;
+}
+
+interface TrashCheck {
+  readonly withoutTrash: readonly string[];
+  readonly isComplete: boolean;
+  readonly mayKeepAny: boolean;
+}
+
 /** Call this before the first change. `what` is the object of "this command deletes". */
 export async function warnOfEmptying(client: Client, output: Output, deletion: Deletion, what: string): Promise<void> {
-  const { withoutTrash = [], isComplete = false } = (await checkTrash(client).catch(ignoreFailure)) ?? {};
-  const lines = [`warning: this command ${deletion.dryRun ? "would delete" : "deletes"} ${what}`];
+  await warnWithRestore(
+    client,
+    output,
+    deletion,
+    `warning: this command ${deletion.dryRun ? "would delete" : "deletes"} ${what}`,
+  );
+}
+
+/** Call this before the first change. Moving back is the better undo, because it needs no trash and leaves no copies. */
+export async function warnOfMoving(client: Client, output: Output, deletion: Deletion, move: Move): Promise<void> {
+  const headline = oneLine(
+    `warning: this command ${deletion.dryRun ? "would move" : "moves"} ${move.what}, to ${typedName(move.to)}`,
+  );
+  if (deletion.dryRun) return output.warning(headline, { emptied: ROOT });
+  if (!(await canMoveBack(client, move).catch(ignoreFailure))) return await warnWithRestore(client, output, deletion, headline);
+  const undo = shellCommand`qdfs mv ${sameClusterFlags(deletion)} ${`${move.to}/*`} /`;
+  output.warning(`${headline}\n  To move the files back: ${oneLine(undo)}`, { emptied: ROOT, undo });
+}
+
+/** Whether the target will hold only entries of the top directory, and a pattern can name them. */
+async function canMoveBack(client: Client, { sources, to }: Move): Promise<boolean> {
+  if (sources.length < 2 || typedName(to) !== to || looksLikePattern(to)) return false;
+  return sources.every(({ path }) => !path.includes("/", 1)) && !(await isDirectory(client, to));
+}
+
+async function warnWithRestore(client: Client, output: Output, deletion: Deletion, headline: string): Promise<void> {
+  const { withoutTrash = [], isComplete = false, mayKeepAny = true } = (await checkTrash(client).catch(ignoreFailure)) ?? {};
+  const lines = [headline];
   if (client.map.policy.keepVersions === 0) lines.push("The cluster has no trash, because it runs with --keep-versions 0.");
   if (withoutTrash.length > 0)
     lines.push(`Files cannot be restored in these buckets, which have no trash: ${withoutTrash.join(", ")}`);
   if (!isComplete) lines.push("The settings of some buckets cannot be read, so they may have no trash.");
-  const undo = deletion.dryRun
-    ? undefined
-    : shellCommand`qdfs restore ${sameClusterFlags(deletion)} -r --at ${await timeBeforeChanges(client)} /`;
-  if (undo !== undefined) lines.push(`To bring the files back from the trash: ${undo}`);
+  if (!mayKeepAny) lines.push("The trash will keep none of these files.");
+  const undo =
+    deletion.dryRun || !mayKeepAny
+      ? undefined
+      : shellCommand`qdfs restore ${sameClusterFlags(deletion)} -r --at ${await timeBeforeChanges(client)} /`;
+  if (undo !== undefined)
+    lines.push(
+      `To bring the files back: ${undo}`,
+      "That also reverts later changes in all buckets, but leaves new files. Preview it with --dry-run.",
+    );
   output.warning(lines.map(oneLine).join("\n  "), { emptied: ROOT, withoutTrash, undo });
 }
 
@@ -54,7 +102,7 @@ export async function warnOfLeftovers(
   }
 }
 
-async function checkTrash(client: Client): Promise<{ readonly withoutTrash: readonly string[]; readonly isComplete: boolean }> {
+async function checkTrash(client: Client): Promise<TrashCheck> {
   const buckets = new Buckets(client, await quietRuntime());
   const hasTrash = async (name: string): Promise<boolean> => {
     const { hasNoTrash, versioned = [], keep } = (await buckets.readSettings(name)) ?? {};
@@ -63,7 +111,11 @@ async function checkTrash(client: Client): Promise<{ readonly withoutTrash: read
   };
   const listing = client.list(ROOT);
   const names: string[] = [];
-  for await (const { path, directory } of listing) if (directory && !path.includes("/", 1)) names.push(path.slice(1));
+  let keepsTopFile = false;
+  for await (const { path, directory } of listing) {
+    if (directory && !path.includes("/", 1)) names.push(path.slice(1));
+    else keepsTopFile = client.map.policy.keepVersions > 0;
+  }
   const answers = new Map<string, boolean | undefined>();
   await forEachConcurrently(names, FILES_IN_FLIGHT, async (name) => {
     if (mayReadSettings(client, name)) answers.set(name, await hasTrash(name).catch(ignoreFailure));
@@ -71,6 +123,7 @@ async function checkTrash(client: Client): Promise<{ readonly withoutTrash: read
   return {
     withoutTrash: names.filter((name) => answers.get(name) === false),
     isComplete: listing.incomplete === "" && names.every((name) => answers.get(name) !== undefined),
+    mayKeepAny: keepsTopFile || listing.incomplete !== "" || names.some((name) => answers.get(name) !== false),
   };
 }
 

@@ -1,34 +1,60 @@
 /** Recognizes the commands that empty the top directory, as an unset variable in `/$BUCKET` makes them do. */
 import type { Client } from "../../client/connect.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { unmarked } from "../../core/base/register-name.ts";
 import type { IgnoreFilter } from "../../host/sync/ignored.ts";
 import type { TreeItem } from "../../host/sync/side.ts";
 
-type Paths = readonly { readonly path: Path }[];
+export type Paths = readonly { readonly path: Path }[];
 
 /**
- * Whether `rm` leaves no file in the cluster. `targets` are the `typed` paths with their patterns expanded. It is no slip to name
- * single files, or one bucket that happens to be the only one.
+ * If a command reaches the files of all buckets, returns the words for them. `targets` are the `typed` paths with their patterns
+ * expanded. It is no slip to name single files, or one bucket that happens to be the only one.
  */
-export async function removesEverything(client: Client, typed: Paths, targets: Paths, recursive: boolean): Promise<boolean> {
+export async function sweptByPaths(
+  client: Client,
+  typed: Paths,
+  targets: Paths,
+  recursive: boolean,
+): Promise<string | undefined> {
+  const reach = await reachOf(client, typed, targets, recursive).catch(ignoreFailure);
+  if (reach === undefined) return undefined;
+  if (client.grant?.prefixes.includes(ROOT) === false) return "every file under / that your token covers";
+  return reach === "everything" ? "every file under /, in all buckets" : "every file in all buckets";
+}
+
+/** With "buckets", only files that are directly in the top directory stay. */
+async function reachOf(
+  client: Client,
+  typed: Paths,
+  targets: Paths,
+  recursive: boolean,
+): Promise<"everything" | "buckets" | undefined> {
   const doomed = new Set(targets.map(({ path }) => path));
-  if (doomed.has(ROOT)) return (await Array.fromAsync(client.list(ROOT, { recursive: true, limit: 1 }))).length > 0;
+  if (doomed.has(ROOT))
+    return (await Array.fromAsync(client.list(ROOT, { recursive: true, limit: 1 }))).length > 0 ? "everything" : undefined;
   const [named, reached] = [topNames(typed), topNames(targets)];
   const hasTopPattern = [...reached].some((name) => !named.has(name));
-  if (!hasTopPattern && !(recursive && reached.size > 1)) return false;
-  let removesAny = false;
+  if (!hasTopPattern && !(recursive && reached.size > 1)) return undefined;
+  let [removesAny, reachesBucket, keepsTopFile] = [false, false, false];
   const empties = async (directory: Path): Promise<boolean> => {
     for await (const entry of client.list(directory)) {
       const path = unmarked(entry.path);
       if (path === directory) continue;
-      if (doomed.has(path) && (recursive || !entry.directory)) removesAny = true;
+      const isTopFile = directory === ROOT && !entry.directory;
+      if (doomed.has(path) && (recursive || !entry.directory)) {
+        removesAny = true;
+        reachesBucket ||= !isTopFile;
+      } else if (isTopFile) keepsTopFile = true;
       else if (!entry.directory || !(await empties(path))) return false;
     }
     return true;
   };
-  return (await empties(ROOT)) && removesAny;
+  if (!(await empties(ROOT)) || !removesAny) return undefined;
+  if (!keepsTopFile) return "everything";
+  return reachesBucket ? "buckets" : undefined;
 }
 
 function topNames(paths: Paths): ReadonlySet<string> {

@@ -49,7 +49,7 @@ async function files(): Promise<string[]> {
 /** Runs the first command that the text suggests with this verb. */
 async function follow(text: string, verb: string): Promise<void> {
   const [, command = "no advice"] = new RegExp(`qdfs (${verb} [^#\`\n]+)`).exec(text) ?? [];
-  await cluster.ok(command.trim().split(" "), ELSEWHERE);
+  await cluster.ok(command.trim().replaceAll("'", "").split(" "), ELSEWHERE);
 }
 
 async function leftovers(): Promise<unknown[]> {
@@ -102,6 +102,35 @@ test("sync --delete warns of the buckets that it deletes, and its undo brings th
   expect(await files()).toEqual(["/.hidden/a", "/index.html"]);
   await follow(stderr, "restore");
   await client.remove("/index.html");
+  expect(await files()).toEqual(FILES);
+});
+
+test("a file in the top directory does not hide that all buckets are emptied", async () => {
+  await client.put("/loose", Buffer.from("x"));
+  for (const pattern of ["/*/", "/*/*"])
+    expect((await cluster.ok(["rm", "-rn", pattern])).stderr).toContain("would delete every file in all buckets");
+  expect((await cluster.ok(["rm", "-r", "/l*"])).stderr).not.toContain("warning");
+});
+
+test("mv of everything into a new directory warns first, and its undo moves everything back", async () => {
+  const { stderr } = await cluster.ok(["mv", "home:/*", "home:/old/"], ELSEWHERE);
+  expect(stderr).toStartWith("warning: this command moves every file under /, in all buckets, to /old\n");
+  await follow(stderr, "mv");
+  expect(await files()).toEqual(FILES);
+});
+
+test("if mv mixes the files of all buckets, its undo restores the old names", async () => {
+  await follow((await cluster.ok(["mv", "home:/*/*", "home:/mixed/"], ELSEWHERE)).stderr, "restore");
+  await cluster.ok(["rm", "-r", "/mixed"]);
+  expect(await files()).toEqual(FILES);
+});
+
+test("restore --delete warns only for the top directory, and its undo brings the newer files back", async () => {
+  const rollBack = ["restore", "-r", "--at", "1h", "--delete", "--force"];
+  expect((await cluster.ok([...rollBack, "-n", "/docs"])).stderr).not.toContain("every file");
+  const { stderr } = await cluster.ok([...rollBack, "home:/"], ELSEWHERE);
+  expect(await files()).toEqual([]);
+  await follow(stderr, "restore");
   expect(await files()).toEqual(FILES);
 });
 
@@ -171,4 +200,16 @@ test("mv names the settings that stay behind, and the command that deletes them"
   await follow(stderr, "bucket rm");
   expect(await buckets.readSettings("site")).toBeUndefined();
   expect(await files()).toContain("/archive/page");
+});
+
+test("purge says when it covers the whole cluster", async () => {
+  expect((await cluster.ok(["purge", "/"])).stderr).toContain("purging the whole cluster");
+});
+
+test("no undo is promised if no file has a trash", async () => {
+  await cluster.ok(["rm", "-r", "/"]);
+  await buckets.create("scratch", "", false, { hasNoTrash: true });
+  const { stderr } = await cluster.ok(["rm", "-r", "/"]);
+  expect(stderr).toContain("The trash will keep none of these files.");
+  expect(stderr).not.toContain("qdfs restore");
 });

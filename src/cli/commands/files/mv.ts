@@ -8,6 +8,7 @@ import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { sameClusterFlags } from "../../locations/same-cluster.ts";
+import { type Paths, sweptByPaths } from "../../locations/top-directory.ts";
 import type { TypedFile } from "../../locations/typed-files.ts";
 import type { MoveWarnings } from "../../output/access-warnings.ts";
 import type { Output } from "../../output/output.ts";
@@ -46,6 +47,12 @@ export class MvCommand extends TwoPathsCommand {
   protected override readonly refusesDirectory = undefined;
   protected override readonly participle = "moved";
   #warnings: MoveWarnings | undefined;
+
+  protected override async checkCommand(client: Client, output: Output, typed: Paths, sources: Paths, to: Path): Promise<void> {
+    const what = await sweptByPaths(client, typed, sources, true);
+    if (what === undefined) return;
+    await (await import("../../locations/deletion-warnings.ts")).warnOfMoving(client, output, this, { what, sources, to });
+  }
 
   protected override async checkTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     const warning = await checkBucketRename(client, from);

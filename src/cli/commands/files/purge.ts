@@ -67,6 +67,8 @@ export class PurgeCommand extends ClientCommand {
     const isDefault = !this.trash && !this.versions && !uploads;
     const kinds = { trash: this.trash || isDefault, versions: this.versions || isDefault, uploads };
     return await this.withClient(async (client) => {
+      // An empty variable in "/$BUCKET" leads here, but so does routine cleaning, so -q may hide this.
+      if (path === ROOT && !dryRun) output.notice("purging the whole cluster, which cannot be undone");
       const progress = startProgress(output, "purged", "bytes");
       let shownBytes = 0;
       const onProgress = ({ trashBytes, oldVersionBytes }: Pick<PurgeOutcome, "trashBytes" | "oldVersionBytes">): void => {

@@ -14,6 +14,7 @@ import { WriteCommand } from "../../base/write-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { openMoment } from "../../locations/open-moment.ts";
 import { type Candidate, candidatesOf, expanded, typedItems } from "../../locations/patterns.ts";
+import { sweptByPaths } from "../../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
@@ -104,6 +105,11 @@ export class RestoreCommand extends WriteCommand {
       if (moment !== undefined) {
         const rollback = new Rollback(moment, output, this);
         const found = await expanded(client, wanted, (directory) => moment.names(directory, { orNow: true }));
+        const swept = this.deletes ? await sweptByPaths(client, wanted, found, true) : undefined;
+        if (swept !== undefined) {
+          const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
+          await warnOfEmptying(client, output, this, `${swept}, unless it existed at that time`);
+        }
         return await rollback.trees(found.map(({ path }) => path));
       }
       const report = new BatchReport(output);

@@ -1,6 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { codeOf, type Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseFilePath, ROOT, typedName } from "../../../core/base/path.ts";
@@ -14,7 +14,7 @@ import { windowsOf } from "../../administration/windows.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
-import { removesEverything } from "../../locations/top-directory.ts";
+import { sweptByPaths } from "../../locations/top-directory.ts";
 import { onFile, warnOfKeptVersion } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
@@ -68,16 +68,9 @@ export class RmCommand extends WriteCommand {
     }));
     return await this.withClient(async (client) => {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
-      if (await removesEverything(client, wanted, targets, this.recursive).catch(ignoreFailure)) {
-        const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
-        const isLimited = client.grant?.prefixes.includes(ROOT) === false;
-        await warnOfEmptying(
-          client,
-          output,
-          this,
-          `every file under /${isLimited ? " that your token covers" : ", in all buckets"}`,
-        );
-      }
+      const swept = await sweptByPaths(client, wanted, targets, this.recursive);
+      if (swept !== undefined)
+        await (await import("../../locations/deletion-warnings.ts")).warnOfEmptying(client, output, this, swept);
       return await forEachItem(output, targets, async ({ path }) => {
         const removeOne = () =>
           discarded === undefined
