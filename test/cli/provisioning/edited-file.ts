@@ -83,6 +83,11 @@ export class EditedFile {
     removeDanglingNames(this.#tables);
   }
 
+  /** Declares every entry as enabled and without rights. That exposes leftover rights which a disabled key or a wider grant hid. */
+  dropAllRights(): void {
+    for (const [table, fields] of Object.entries(CHOICES)) this.#tables.set(table, "enabled" in fields ? { enabled: true } : {});
+  }
+
   #declare(table: string): void {
     const fields = Object.entries(CHOICES[table]).filter(() => this.#random.unit() < 0.6);
     this.#tables.set(table, Object.fromEntries(fields.map(([field, values]) => [field, this.pick(values)])));

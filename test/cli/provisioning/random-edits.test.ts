@@ -101,6 +101,13 @@ test.each(SEEDS)("after edits and restores, a store gives the rights of a new on
     expect(failures, history.join("\n")).toEqual([]);
     await apply(isFileNewer ? "command" : "restart");
   };
+  /** Returns the number of allowed requests. */
+  const compare = async (): Promise<number> => {
+    const [rights, expected] = await Promise.all([rightsIn(store, file), rightsOfNewStore(file, isSecure)]);
+    expect(rights, history.join("\n")).toEqual(expected);
+    expect(await Promise.all(OBJECTS.map(store.text))).toEqual(OBJECTS);
+    return rights.length;
+  };
 
   await apply("restart");
   await fill(store);
@@ -111,10 +118,10 @@ test.each(SEEDS)("after edits and restores, a store gives the rights of a new on
       edit();
       await apply(file.pick(WAYS));
     }
-    const [rights, expected] = await Promise.all([rightsIn(store, file), rightsOfNewStore(file, isSecure)]);
-    expect(rights, history.join("\n")).toEqual(expected);
-    expect(await Promise.all(OBJECTS.map(store.text))).toEqual(OBJECTS);
-    allowedCount += rights.length;
+    allowedCount += await compare();
   }
   expect(allowedCount).toBeGreaterThan(0);
+  file.dropAllRights();
+  await apply(file.pick(WAYS));
+  await compare();
 });
