@@ -1,5 +1,6 @@
 /** The warnings of commands that delete or move whole buckets. They never prompt, and never make the command fail. */
 
+import type { Clocks } from "../../client/admin/examine.ts";
 import type { Client } from "../../client/connect.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
@@ -16,13 +17,14 @@ import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { leftoversAmong, mayReadSettings } from "../../frontends/buckets/leftovers.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
+import { ambiguityOf } from "../../frontends/past/coverage.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
 import { looksLikePattern } from "./patterns.ts";
 import { type ClusterChoice, sameClusterFlags } from "./same-cluster.ts";
 import type { Paths } from "./top-directory.ts";
 
-/** The longest wait for the slowest clock of the DataNodes. */
+/** The longest wait for the slowest clock of the DataNodes. Clocks that differ more may still be changing. */
 const CLOCK_WAIT_MS_MAX = 1_000;
 
 export interface Deletion extends ClusterChoice {
@@ -57,7 +59,8 @@ export async function warnOfMoving(client: Client, output: Output, deletion: Del
     `warning: this command ${deletion.dryRun ? "would move" : "moves"} ${move.what}, to ${typedName(move.to)}`,
   );
   if (deletion.dryRun) return output.warning(headline, { emptied: ROOT });
-  if (!(await canMoveBack(client, move).catch(ignoreFailure))) return await warnWithRestore(client, output, deletion, headline);
+  if (!(await canMoveBack(client, move).catch(ignoreFailure)))
+    return await warnWithRestore(client, output, deletion, headline, ["--moved"]);
   const undo = shellCommand`qdfs mv ${sameClusterFlags(deletion)} ${`${move.to}/*`} /`;
   output.warning(`${headline}\n  To move the files back: ${oneLine(undo)}`, { emptied: ROOT, undo });
 }
@@ -68,7 +71,14 @@ async function canMoveBack(client: Client, { sources, to }: Move): Promise<boole
   return sources.every(({ path }) => !path.includes("/", 1)) && !(await isDirectory(client, to));
 }
 
-async function warnWithRestore(client: Client, output: Output, deletion: Deletion, headline: string): Promise<void> {
+/** `trashFlags` make `restore -r` find the files without a time. */
+async function warnWithRestore(
+  client: Client,
+  output: Output,
+  deletion: Deletion,
+  headline: string,
+  trashFlags: readonly string[] = [],
+): Promise<void> {
   const { withoutTrash = [], isComplete = false, mayKeepAny = true } = (await checkTrash(client).catch(ignoreFailure)) ?? {};
   const lines = [headline];
   if (client.map.policy.keepVersions === 0) lines.push("The cluster has no trash, because it runs with --keep-versions 0.");
@@ -76,15 +86,17 @@ async function warnWithRestore(client: Client, output: Output, deletion: Deletio
     lines.push(`Files cannot be restored in these buckets, which have no trash: ${withoutTrash.join(", ")}`);
   if (!isComplete) lines.push("The settings of some buckets cannot be read, so they may have no trash.");
   if (!mayKeepAny) lines.push("The trash will keep none of these files.");
-  const undo =
-    deletion.dryRun || !mayKeepAny
-      ? undefined
-      : shellCommand`qdfs restore ${sameClusterFlags(deletion)} -r --at ${await timeBeforeChanges(client)} /`;
-  if (undo !== undefined)
+  let undo: string | undefined;
+  if (mayKeepAny && !deletion.dryRun) {
+    const time = await timeBeforeChanges(client);
+    undo = shellCommand`qdfs restore ${sameClusterFlags(deletion)} -r ${time === undefined ? trashFlags : ["--at", time]} /`;
     lines.push(
       `To bring the files back: ${undo}`,
-      "That also reverts later changes in all buckets, but leaves new files. Preview it with --dry-run.",
+      time === undefined
+        ? "The servers' clocks are unreliable, so that restores the whole trash, and no overwritten files. See `qdfs doctor`."
+        : "That also reverts later changes in all buckets, but leaves new files. Preview it with --dry-run.",
     );
+  }
   output.warning(lines.map(oneLine).join("\n  "), { emptied: ROOT, withoutTrash, undo });
 }
 
@@ -128,11 +140,16 @@ async function checkTrash(client: Client): Promise<TrashCheck> {
 }
 
 /** Returns the present cluster time once every DataNode's clock has passed it, so that all deletions get a later date. */
-async function timeBeforeChanges(client: Client): Promise<string> {
-  const { slowestMs, fastestMs } = await client.clocks();
-  const waitMs = Math.min(fastestMs - slowestMs, CLOCK_WAIT_MS_MAX);
-  await sleep((await quietRuntime()).timers, waitMs + 1);
-  return `${isoTime(slowestMs + waitMs)}`;
+async function timeBeforeChanges(client: Client): Promise<string | undefined> {
+  const clocks = await client.clocks();
+  if (!canUndoByTime(clocks)) return undefined;
+  await sleep((await quietRuntime()).timers, clocks.fastestMs - clocks.slowestMs + 1);
+  return `${isoTime(clocks.fastestMs)}`;
+}
+
+/** Only the time of the fastest clock includes all recent files. The others must reach it soon, and `restore` must accept it. */
+function canUndoByTime(clocks: Clocks): boolean {
+  return clocks.fastestMs - clocks.slowestMs <= CLOCK_WAIT_MS_MAX && ambiguityOf(clocks, clocks.fastestMs) === undefined;
 }
 
 async function quietRuntime(): Promise<Runtime> {

@@ -1,8 +1,10 @@
 /** What commands say when they empty the top directory or leave a bucket's settings behind. Their advice is run as printed. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { warnOfEmptying } from "../../../src/cli/locations/deletion-warnings.ts";
+import type { Output } from "../../../src/cli/output/output.ts";
 import { type Client, connect } from "../../../src/client/connect.ts";
 import { ifFound } from "../../../src/core/base/if-found.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
@@ -132,6 +134,16 @@ test("restore --delete warns only for the top directory, and its undo brings the
   expect(await files()).toEqual([]);
   await follow(stderr, "restore");
   expect(await files()).toEqual(FILES);
+});
+
+test.each([100, 1_500])("the undo includes the newest files if a DataNode's clock is %d ms behind", async (lagMs) => {
+  const clocks = await client.clocks();
+  using _ = spyOn(client, "clocks").mockResolvedValue({ ...clocks, slowestMs: clocks.fastestMs - lagMs });
+  const warnings: string[] = [];
+  const output = { warning: (text: string) => void warnings.push(text) } as unknown as Output;
+  await warnOfEmptying(client, output, { cluster: undefined, supernode: undefined, dryRun: false }, "everything");
+  const at = lagMs === 100 ? `--at ${new Date(clocks.fastestMs).toISOString()} ` : "";
+  expect(warnings[0]).toContain(`qdfs restore -r ${at}/\n`);
 });
 
 test("a sync of the whole cluster that deletes no bucket does not warn", async () => {
