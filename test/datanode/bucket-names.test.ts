@@ -1,0 +1,31 @@
+import { expect, test } from "bun:test";
+import { bucketNames } from "../../src/client/admin/bucket-names.ts";
+import type { ReadPorts } from "../../src/client/files/read.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { bucketName } from "../../src/core/base/register-name.ts";
+import { SCAN_PAGE_MAX } from "../../src/core/limits.ts";
+import { bucketNames as pageOfNames } from "../../src/datanode/replica/bucket-names.ts";
+import type { Source } from "../../src/datanode/replica/store-pages.ts";
+
+test.each([
+  [0, 1],
+  [SCAN_PAGE_MAX, 2],
+  [2 * SCAN_PAGE_MAX + 1, 3],
+])("%d bucket names arrive in %d pages, although another DataNode fails", async (count, pages) => {
+  const names = Array.from({ length: count }, (_, index) => `bucket-${index}`).sort();
+  const paths = [...names.map((name) => bucketName(`/${name}`)), "/file", "~other"].sort();
+  const pathsAfter = (after: string, limit: number) => paths.filter((path) => path > after).slice(0, limit);
+  const replica = { readBetweenCommits: async (read: () => unknown) => read() };
+  const source = { store: { pathsAfter, register: () => undefined }, replica } as unknown as Source;
+  let calls = 0;
+  const server = (address: string) => ({
+    bucketNames: ({ after }: { after: string }) => {
+      if (address === "failing") return Promise.reject(new QdfsError("BAD_REQUEST", "unknown call"));
+      calls += 1;
+      return pageOfNames(source, after);
+    },
+  });
+  const holder = { map: { nodes: [{ grpc: "failing" }, { grpc: "working" }] }, server };
+  expect(await bucketNames({ holder } as unknown as ReadPorts)).toEqual(names);
+  expect(calls).toBe(pages);
+});
