@@ -2,11 +2,11 @@
 
 import { Option } from "clipanion";
 import type { Client } from "../../client/connect.ts";
-import { codeOf, type Exit, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, type Exit, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../../core/base/path.ts";
-import { isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { directoriesAbove, isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatFiles, isoTime } from "../../core/base/units.ts";
 import { author } from "../../host/local/author.ts";
@@ -16,6 +16,7 @@ import { type Pair, pairs } from "../../host/sync/compare.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
 import { checkMoment } from "../flags/at-flag.ts";
+import { followed } from "../locations/links.ts";
 import { warnOfLocalPath } from "../locations/local-lookalike.ts";
 import type { Moment } from "../locations/moment.ts";
 import type { NamedPaths } from "../locations/named-paths.ts";
@@ -106,10 +107,11 @@ export abstract class TwoPathsCommand extends WriteCommand {
   }
 
   override async run(output: Output): Promise<Exit> {
-    const named = typedItems(this.from, (text) => {
+    const parse = (text: string): TypedFile => {
       const { path, version } = this.takesVersions ? parseVersionedPath(text) : { path: parseFilePath(text), version: 0 };
       return { path: unmarked(path), version };
-    });
+    };
+    const named = typedItems(this.from, parse, { filesOnly: this.refusesDirectory !== undefined });
     checkMoment(this.typedMoment);
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
@@ -153,6 +155,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
     try {
       // A source that is missing, or is a directory, must not take the target away from a later one.
       if (this.dryRun || job.claims.isShared(to)) await this.checkSource(client, file, to);
+      if (this.refusesDirectory === undefined && !this.moment) await refuseLinkOntoItsFile(client, from, to);
       await claimFile(job, file, to);
       await this.checkFile(client, output, from, to);
       if (this.dryRun) this.#sayPlanned(output, { path: from, target: to, replaces: await looksLikeFile(client, to) });
@@ -177,7 +180,12 @@ export abstract class TwoPathsCommand extends WriteCommand {
     await this.checkTree(client, output, from, to);
     const report = new BatchReport(output);
     const by = author();
-    const failed: OnFailure = (location, failure) => report.fail(location, failure);
+    const isMove = this.participle === "moved";
+    const leftBehind = new Set<Path>();
+    const failed: OnFailure = (location, failure) => {
+      leftBehind.add(location);
+      report.fail(location, failure);
+    };
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
     await source.reportLeftOut(failed);
     const found = named(pairs(source.items(failed), target, failed), target);
@@ -191,15 +199,25 @@ export abstract class TwoPathsCommand extends WriteCommand {
       if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));
       await report.attempt(path, async () => {
         if (this.dryRun) return this.#sayPlanned(output, step);
+        leftBehind.add(path);
         const made = await this.carry(client, { path, version: 0 }, target, by);
+        leftBehind.delete(path);
         output.row({ path: made.path, version: made.version, from: path });
       });
     };
     try {
       const inward: Step[] = [];
+      const markers: Step[] = [];
       await manyAtOnce(output, to, found, async (step) => {
         if (isAtOrBelow(step.target, from)) inward.push(step);
+        else if (isMove && !this.dryRun && isMarker(step.path)) markers.push(step);
         else await carryStep(step);
+      });
+      // A directory in which something stays must keep its mode, so its marker is only copied.
+      const staying = new Set([...leftBehind].flatMap((path) => directoriesAbove(path).map(markerOf)));
+      await manyAtOnce(output, to, each(markers), async (step) => {
+        if (!staying.has(step.path)) return await carryStep(step);
+        await report.guard(step.path, async () => void (await ifFound(client.copy(step.path, step.target, { by }))));
       });
       // If B is above A, some targets may be inside A. They are written last, so that the listing of A cannot find them again.
       for (const step of inward.sort((a, b) => a.path.length - b.path.length)) await carryStep(step);
@@ -223,6 +241,14 @@ export abstract class TwoPathsCommand extends WriteCommand {
   }
 }
 
+/** @throws QdfsError BAD_USAGE if `from` is a symbolic link that would replace the file to which it leads */
+async function refuseLinkOntoItsFile(client: Client, from: Path, to: Path): Promise<void> {
+  if (from === to || !(await looksLikeFile(client, to))) return;
+  const file = await followed(await client.get(from), (path) => client.get(path)).catch(ignoreFailure);
+  if (file?.path === to)
+    throw new QdfsError("BAD_USAGE", `${from} is a symbolic link to ${to}, and cannot replace it`, { from, to });
+}
+
 /** @throws QdfsError ALREADY_EXISTS if the file would replace another file of the command */
 async function claimFile({ client, claims, current }: Job, { path, version }: TypedFile, to: Path): Promise<void> {
   if (current.has(to) && (await ifFound(client.get(to)))) claims.preserve(to);
@@ -237,6 +263,10 @@ async function claimTree({ client, claims, current }: Job, tree: TreeSide, to: P
     for await (const { path, directory } of client.list(source, { recursive: true })) if (!directory) claims.preserve(path);
   }
   await claims.claimTree(tree, to);
+}
+
+async function* each(steps: readonly Step[]): AsyncIterable<Step> {
+  yield* steps;
 }
 
 /** The names of files and markers, here and in the target. */

@@ -18,14 +18,16 @@ interface TypedItem {
   readonly isExact: boolean;
   /** As in a shell, a pattern that ends with a slash matches only directories. */
   readonly endsWithSlash: boolean;
+  /** The command refuses directories. */
+  readonly filesOnly: boolean;
 }
 
 /** Something that a pattern may match: the name of a file or marker, or a directory. */
 export type Candidate = Path | { readonly directory: Path };
 
 /** Parses what the user has typed, and keeps what `expanded` must know about its spelling. */
-export function typedItems<Item>(texts: readonly string[], parse: (text: string) => Item) {
-  return texts.map((text) => ({ ...parse(text), isExact: isExact(text), endsWithSlash: text.endsWith("/") }));
+export function typedItems<Item>(texts: readonly string[], parse: (text: string) => Item, { filesOnly = false } = {}) {
+  return texts.map((text) => ({ ...parse(text), isExact: isExact(text), endsWithSlash: text.endsWith("/"), filesOnly }));
 }
 
 /**
@@ -80,8 +82,8 @@ async function isKnownName(client: Client, path: Path): Promise<boolean> {
 }
 
 async function* existing(client: Client, directory: Path, isDeep: boolean, item: TypedItem): AsyncIterable<Candidate> {
-  // With **, a pattern reaches the files at every depth by itself, and scripts pass it to commands that refuse directories.
-  const addsDirectories = item.endsWithSlash || !item.path.includes("**");
+  // A directory without a marker would only make a command for files fail. With **, a pattern reaches every depth by itself.
+  const addsDirectories = item.endsWithSlash || !(item.filesOnly || item.path.includes("**"));
   for await (const { path, directory: isDirectory } of client.list(directory, { recursive: isDeep }))
     yield* addsDirectories ? candidatesOf(isDirectory ? markerOf(unmarked(path)) : path, directory) : [unmarked(path)];
 }

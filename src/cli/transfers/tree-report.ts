@@ -14,9 +14,14 @@ import { adviseIfInterrupted } from "../process/signals.ts";
 
 type Action = "put" | "get" | "delete" | "skip" | "touch";
 
-/** Copies a tree with a progress bar. The caller finishes the report. */
-export async function copyTree(sides: Sides, output: Output, options: CopyTreeOptions): Promise<TreeReport> {
-  const report = new TreeReport(sides, output, options.dryRun === true);
+/** Copies a tree with a progress bar. The caller finishes the report, which several copies to one target may share. */
+export async function copyTree(
+  sides: Sides,
+  output: Output,
+  options: CopyTreeOptions,
+  report = new TreeReport(sides, output, options.dryRun === true),
+): Promise<TreeReport> {
+  report.begin(sides);
   const progress = startProgress(output, sides.target.locationOf(""), "bytes");
   adviseIfInterrupted(RUN_AGAIN);
   try {
@@ -32,7 +37,9 @@ export class TreeReport implements TreeObserver {
   /** Runs the work for each item, and collects the failures. */
   readonly batch: BatchReport;
   readonly onFailure: OnFailure = (location, failure) => this.batch.fail(location, failure);
-  readonly #sides: Sides;
+  #sides: Sides;
+  /** What the earlier sources have skipped. */
+  readonly #irregular: string[] = [];
   readonly #output: Output;
   readonly #isDryRun: boolean;
   /** Directories are not counted. */
@@ -44,6 +51,11 @@ export class TreeReport implements TreeObserver {
     this.#sides = sides;
     this.#output = output;
     this.#isDryRun = isDryRun;
+  }
+
+  begin(sides: Sides): void {
+    if (sides !== this.#sides) this.#irregular.push(this.#sides.source.irregular);
+    this.#sides = sides;
   }
 
   /** Counts and reports a copied file. `row` is the result of the cluster operation. */
@@ -92,7 +104,7 @@ export class TreeReport implements TreeObserver {
   /** Says how much was done, and ends the command. @throws QdfsError the worst failure */
   finish(): Exit {
     const { files, bytes, skipped, deleted } = this.#counts;
-    const { irregular } = this.#sides.source;
+    const irregular = [...this.#irregular, this.#sides.source.irregular].filter((text) => text !== "").join("; ");
     const parts = [formatFiles(files), formatSize(bytes)];
     if (skipped > 0) parts.push(`${formatCount(skipped)} unchanged`);
     if (deleted > 0) parts.push(`${formatCount(deleted)} ${this.#isDryRun ? "to delete" : "deleted"}`);

@@ -82,6 +82,14 @@ describe.each(["cp", "mv"])("%s", (verb) => {
     expect(await contents(top)).toEqual(before);
   });
 
+  test("does not replace a file with a link to it", async () => {
+    const top = `/${verb}-link`;
+    await store(top, "a");
+    await client.put(`${top}/l`, Buffer.from("./a"), { kind: "link" });
+    await fails(cluster, Exit.USAGE, [verb, "-r", `${top}/l`, `${top}/a`]);
+    expect(await contents(top)).toEqual({ a: "a", l: "./a" });
+  });
+
   test("lifts a directory into its parent if no files meet", async () => {
     const top = `/${verb}-lift`;
     await store(top, "d/a", "d/d/b");
@@ -125,6 +133,26 @@ test("put stores the contents of `.`, and merges directories unless a file would
   expect(await contents("/merged")).toEqual({ "d/a": "1/d/a", "d/b": "2/d/b" });
   await fails(cluster, Exit.USAGE, ["put", ...at("1/d/a", "3/d/a", "2/d/b"), "/flat/"]);
   expect(await contents("/flat")).toEqual({ a: "1/d/a", b: "2/d/b" });
+  const { stderr } = await cluster.run(["put", ...at("1/d/a", "3/d/a", "2/d/b", "gone", "lost"), "/counted/"]);
+  expect(stderr.match(/^\d+ files?,|\d+ of \d+ failed/gm)).toEqual(["2 files,", "3 of 5 failed"]);
+});
+
+test("commands for files do not fail because a pattern matches a directory without a marker", async () => {
+  using dir = scratch();
+  await store("/levels", "d/a", "d/sub/b");
+  for (const [verb = "", ...rest] of [["cat"], ["stat"], ["get", dir.path], ["cp", "/level/"], ["rm"]])
+    await cluster.ok([verb, "/levels/*/*", ...rest]);
+  expect(await contents("/levels")).toEqual({ "d/sub/b": "d/sub/b" });
+});
+
+test("a partly refused mv keeps the mode of a directory in which a file stays", async () => {
+  await store("/partly", "d/a", "d/sub/b", "out/d/a/obstacle");
+  for (const path of ["/partly/d", "/partly/d/sub"]) await client.makeDirectory(path, { mode: 0o700, ifAbsent: false });
+  await fails(cluster, Exit.PRECONDITION, ["mv", "/partly/d", "/partly/out/"]);
+  using dir = scratch();
+  await cluster.ok(["get", "-r", "/partly", dir.path]);
+  expect(readdirSync(join(dir.path, "d"))).toEqual(["a"]);
+  for (const name of ["d", "out/d", "out/d/sub"]) expect(statSync(join(dir.path, name)).mode & 0o777).toBe(0o700);
 });
 
 describe("get -r", () => {

@@ -98,9 +98,8 @@ export class GetCommand extends ClientCommand {
     if (this.recursive && this.local === "-") throw new QdfsError("BAD_USAGE", "-r needs a local directory");
     if (![undefined, "skip", "rename"].includes(this.collisions))
       throw new QdfsError("BAD_USAGE", `--collisions takes skip or rename, not ${JSON.stringify(this.collisions)}`);
-    const wanted = typedItems(this.files, (text) =>
-      this.recursive ? { path: parseDirectoryPath(text), version: 0 } : parseVersionedPath(text),
-    );
+    const parse = (text: string) => (this.recursive ? { path: parseDirectoryPath(text), version: 0 } : parseVersionedPath(text));
+    const wanted = typedItems(this.files, parse, { filesOnly: !this.recursive });
     const isInto = this.local !== "-" && (this.local.endsWith("/") || (await isLocalDirectory(this.local)));
     const requireInto = (count: number): void => {
       if (count < 2 || isInto) return;

@@ -24,7 +24,7 @@ import type { Output } from "../../output/output.ts";
 import { startProgress } from "../../output/progress.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
 import { uploadNamed } from "../../transfers/named-uploads.ts";
-import { copyTree } from "../../transfers/tree-report.ts";
+import { copyTree, type TreeReport } from "../../transfers/tree-report.ts";
 
 export class PutCommand extends WriteCommand {
   static override paths = [["put"]];
@@ -168,11 +168,11 @@ export class PutCommand extends WriteCommand {
     const hasName = ![".", ".."].includes(basename(only));
     const keepsNames = locations.length > 1 || (target.directory && target.path !== ROOT && hasName);
     const always = this.contentType !== undefined || this.meta !== undefined;
-    const upload = (source: LocalSide) => {
+    const upload = (source: LocalSide, report?: TreeReport) => {
       const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
-      return copyTree({ source, target: side }, output, { always });
+      return copyTree({ source, target: side }, output, { always }, report);
     };
-    if (keepsNames) return await uploadNamed(output, { locations, recursive, follow }, upload);
+    if (keepsNames) return await uploadNamed({ locations, recursive, follow }, upload);
     return (await upload(new LocalSide(only, { follow }))).finish();
   }
 

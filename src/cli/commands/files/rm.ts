@@ -63,9 +63,8 @@ export class RmCommand extends WriteCommand {
     if (discarded !== undefined && (this.recursive || ifVersion !== undefined || this.files.length > 1))
       throw new QdfsError("BAD_USAGE", "--discard takes one file, and cannot be combined with -r or --if-version");
     // The root is written as "/" only, so that an empty variable in a script does not delete everything.
-    const wanted = typedItems(this.files, (text) => ({
-      path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text),
-    }));
+    const parse = (text: string) => ({ path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text) });
+    const wanted = typedItems(this.files, parse, { filesOnly: !this.recursive });
     return await this.withClient(async (client) => {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
       const swept = await sweptByPaths(client, wanted, targets, this.recursive);

@@ -29,7 +29,7 @@ export class StatCommand extends ClientCommand {
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   override async run(output: Output): Promise<Exit> {
-    const wanted = typedItems(this.files, parseVersionedPath);
+    const wanted = typedItems(this.files, parseVersionedPath, { filesOnly: true });
     const consistency = parseConsistency(this.consistency);
     return await this.withClient(async (client) => {
       return await forEachItem(output, await expanded(client, wanted), async (file) => {

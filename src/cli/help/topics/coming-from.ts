@@ -32,10 +32,10 @@ export const GNU_DIFFERENCES = {
     its target. A transfer of several files may skip what differs only in its mode.`,
   links: `A link at the target is replaced; only \`get\` without -r writes through it. \`put\` follows the links that you name.
     Paths in the cluster never lead through a link to a directory.`,
-  patterns: "In the cluster, * and ? also match a dot at the start of a name.",
+  patterns: `In the cluster, * and ? also match a dot at the start of a name. If a command takes only files, a pattern for
+    several levels skips directories that exist only through their contents.`,
   paths: "Paths in the cluster cannot contain . or .. as a name. A final / is ignored after the name of a source, and with -T.",
-  failures: `If a part of a command is refused, qdfs may do more or less of the rest. The mode of a directory moves even if some
-    of its files stay.`,
+  failures: "If a part of a command is refused, qdfs may do more or less of the rest.",
 } as const;
 
 export type Difference = keyof typeof GNU_DIFFERENCES;

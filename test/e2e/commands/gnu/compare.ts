@@ -41,7 +41,13 @@ export async function mismatch({ client, env }: Store, scenario: Scenario, witho
   const words = typed.flatMap((word) => (word.startsWith("/") ? word : expand(word, join(ours, "local"))));
   const wordsIn = (root: string): string[] => words.map((word) => (word.startsWith("/") ? `${root}/cluster${word}` : word));
   const qdfs = await runInProcess([verb, ...wordsIn(remote)], join(ours, "local"), env);
-  const gnu = runReference(verb, wordsIn(theirs), join(theirs, "local"), without);
+  const gnu = runReference(
+    verb,
+    wordsIn(theirs),
+    join(theirs, "local"),
+    implicit.map((name) => join(theirs, name)),
+    without,
+  );
 
   const actual = { ...readLocal(ours), ...(await readCluster(client, remote)) };
   const vanished = without === "directories" ? [] : implicit.filter((name) => actual[name] === undefined);
@@ -75,7 +81,6 @@ function damagedNames(before: Tree, actual: Tree, expected: Tree, sourcesCompete
   const unlikeGnu = differingNames(actual, expected);
   const isReplacedAlike = (name: string): boolean => name in actual && !unlikeGnu.includes(name);
   if (sourcesCompete) return changed.filter((name) => has(expected, name) && !has(actual, name) && !isReplacedAlike(name));
-  const differsInMode = (name: string): boolean =>
-    actual[name]?.kind === "directory" && [before, expected].some((tree) => tree[name]?.kind === "directory");
+  const differsInMode = (name: string): boolean => [actual, expected].every((tree) => tree[name]?.kind === "directory");
   return changed.filter((name) => unlikeGnu.includes(name) && !differsInMode(name));
 }

@@ -40,7 +40,7 @@ const EXAMPLES: Readonly<Record<Difference, readonly [string, ...string[]]>> = {
   sources: ["cp -r /*/x /", "get -r /d/x /d new/"],
   modes: ["put a.txt /", "get /a.txt .", "put -r d /d"],
   links: ["cp /d/f /l", "put -r l /d/"],
-  patterns: ["rm /*n"],
+  patterns: ["rm /*n", "rm /*/*"],
   paths: ["cp -r /d/. /e", "rm /a.txt/", "mv -T /a.txt /new/"],
   failures: ["cp -r /d /d/x", "cp -r /d /e/f /d"],
 };
@@ -51,6 +51,8 @@ const HARD_CASES = [
   "rm -r /d/*/",
   "rm -r -f /*/x",
   "mv /*/f /",
+  "mv /l /a.txt",
+  "mv /l /d/f",
   "mv /*/x /",
   "mv /d/x /d/x/g /e",
   "get -r /* d",

@@ -69,21 +69,32 @@ export function expand(word: string, cwd: string, options: readonly string[] = [
     .slice(0, -1);
 }
 
-/** @param without a documented difference that is not applied */
-export function runReference(verb: Verb, words: readonly string[], cwd: string, without?: Difference): Outcome {
-  return new Reference(verb, words, cwd, without).run();
+/**
+ * @param implicit the directories that have no marker in the cluster
+ * @param without a documented difference that is not applied
+ */
+export function runReference(
+  verb: Verb,
+  words: readonly string[],
+  cwd: string,
+  implicit: readonly string[],
+  without?: Difference,
+): Outcome {
+  return new Reference(verb, words, cwd, implicit, without).run();
 }
 
 class Reference {
   readonly #verb: Verb;
   readonly #words: readonly string[];
   readonly #cwd: string;
+  readonly #implicit: readonly string[];
   readonly #without: Difference | undefined;
 
-  constructor(verb: Verb, words: readonly string[], cwd: string, without: Difference | undefined) {
+  constructor(verb: Verb, words: readonly string[], cwd: string, implicit: readonly string[], without: Difference | undefined) {
     this.#verb = verb;
     this.#words = words;
     this.#cwd = cwd;
+    this.#implicit = implicit;
     this.#without = without;
   }
 
@@ -117,7 +128,10 @@ class Reference {
   #clusterSources(word: string): readonly string[] {
     if (!isPattern(word)) return [this.#applies("paths") ? resolve(word) : word];
     const matches = expand(word, this.#cwd, this.#applies("patterns") ? ["-O", "dotglob"] : []);
-    const reachable = matches.filter((path) => !(this.#applies("links") && leadsThroughLink(path)));
+    const skips = this.#applies("patterns") && this.#verb !== "mv" && !this.#isRecursive && isPattern(dirname(word));
+    const reachable = matches
+      .filter((path) => !(skips && this.#implicit.includes(path)))
+      .filter((path) => !(this.#applies("links") && leadsThroughLink(path)));
     return reachable.length > 0 ? reachable : [word];
   }
 
