@@ -1,6 +1,7 @@
 /** The web console's views for buckets, users and connecting, in a real browser. QDFS_SCREENSHOTS names a folder for pictures. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
+import { provisionAtStart } from "../../../src/cli/provisioning/at-start.ts";
 import { recordBackupRun } from "../../../src/frontends/buckets/backup-runs.ts";
 import { mirrorRegister } from "../../../src/frontends/buckets/mirrors.ts";
 import { addServiceAccount, ensureRootUser, ROOT_USER } from "../../../src/frontends/iam/users/changes.ts";
@@ -270,6 +271,27 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Delete anna");
     await confirm("its service accounts", "Delete permanently");
     await told("The user anna is deleted.");
+  });
+
+  test("each revocation of a user says that the provisioning file still declares it", async () => {
+    const env = { THE_SECRET: secretOf("declared"), QDFS_PROVISION_TEXT: 'users.declared.secret-key-env = "THE_SECRET"' };
+    const output = { notice: () => {}, warning: () => {} };
+    const start = { file: undefined, env, server: "", webhooks: [], buckets: [], hasMirror: false, output };
+    await provisionAtStart(served.runtime, served.address, start);
+    await using one = await visit("users/user/declared", PHONE);
+    const { page, press, confirm, told, expectUsable } = one;
+    await press("Disable declared");
+    await confirm("You can enable it again", "Disable");
+    await told("Write enabled = false");
+    await press("Replace Secret key");
+    await press("Replace secret key");
+    await confirm("The old secret key stops working", "Replace permanently");
+    await page.getByRole("dialog").getByText("still declares an old secret key").waitFor();
+    await expectUsable("declared-secret");
+    await page.reload();
+    await press("Delete declared");
+    await confirm("its service accounts", "Delete permanently");
+    await told("Write absent = true");
   });
 
   test("an ordinary user connects, makes itself a key, and sees only the settings that it may read", async () => {
