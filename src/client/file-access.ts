@@ -1,0 +1,55 @@
+/**
+ * What `put`, `get`, `cat`, `ls`, `rm` and `versions` need of a cluster. There are two implementations: `Client` talks to the
+ * DataNodes directly, and the client of the gRPC service Files sends every request to one server.
+ */
+import type { Kind } from "../core/wire/messages.ts";
+import type { Client } from "./client.ts";
+import type { NodeEntry } from "./files/node-copies.ts";
+import type {
+  ChangeResult,
+  FileClient,
+  FileVersion,
+  GetOptions,
+  GetResult,
+  HeadOptions,
+  ListOptions,
+  RemoveOptions,
+} from "./types.ts";
+
+/** The methods behave like those of `FileClient`. A path that ends with "/" names the marker of a directory. */
+export interface FileAccess extends Pick<FileClient, "put" | "versions" | "close"> {
+  /** True if the server can neither store nor tell permission bits, and cannot store symbolic links, like Files of 0.6.0. */
+  readonly lacksAttributes?: boolean;
+  /** The caller may leave the content unread. */
+  get(path: string, options?: GetOptions): Promise<ReadableFile>;
+  head(path: string, options?: HeadOptions): Promise<VersionWithKind | undefined>;
+  remove(path: string, options?: Pick<RemoveOptions, "ifVersion" | "by" | "timeoutMs">): Promise<ChangeResult>;
+  list(prefix: string, options?: ListOptions): FileListing;
+}
+
+export interface VersionWithKind extends FileVersion {
+  readonly kind: Kind;
+}
+
+export interface ReadableFile extends GetResult {
+  readonly version: VersionWithKind;
+  /** Another range of the same version. @throws QdfsError BAD_USAGE: the range is outside the content */
+  withRange(range: NonNullable<GetOptions["range"]>): ReadableFile;
+}
+
+/** The fields describe the pages that have been fetched so far. Files sets each entry's `copy` in a listing by DataNode. */
+export interface FileListing extends AsyncIterable<NodeEntry> {
+  /** What may be missing. It is empty if nothing is. */
+  readonly incomplete: string;
+  /** The prefix is the path of a file, which is the only entry. */
+  readonly prefixIsFile: boolean;
+  /** The maximum age of an eventual listing, if the server tells it. */
+  readonly ageMs?: number;
+  /** Why `copy` is "unknown" for some entries. */
+  readonly unconfirmed?: string;
+}
+
+/** Whether this is the direct client, which also knows the cluster map, the trash and the past. */
+export function isDirect(files: FileAccess): files is Client {
+  return "map" in files;
+}
