@@ -17,12 +17,11 @@ import { NOTIFICATION, notificationXmlOf } from "../../frontends/s3/gateway/noti
 import { OBJECT_LOCK, objectLockXmlOf } from "../../frontends/s3/gateway/object-lock.ts";
 import { parseXml } from "../../frontends/s3-protocol/parse-xml.ts";
 import type { XmlShape } from "../../frontends/s3-protocol/xml-shape.ts";
-import { type Entry, fieldsOf, isDefault, type Kind, NOUNS } from "../../host/provisioning/entries.ts";
+import { type Difference, type Entry, fieldsOf, isDefault, type Kind, NOUNS } from "../../host/provisioning/entries.ts";
 import { formatKey } from "../../host/provisioning/outline.ts";
 import { readBuckets, userEntries } from "../../host/provisioning/stored-entries.ts";
 import { isTable } from "../config/toml-file.ts";
 import { jsonOf } from "./documents.ts";
-import type { Difference } from "./plan.ts";
 
 const SIZE_UNITS = ["", "KiB", "MiB", "GiB", "TiB", "PiB"];
 

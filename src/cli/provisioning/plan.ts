@@ -9,6 +9,7 @@ import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
 import type { Administrator } from "../../frontends/s3/provision.ts";
 import {
   changedFields,
+  type Difference,
   type Entry,
   fieldsOf,
   isSameValue,
@@ -23,6 +24,7 @@ import { withPolicyAuthor } from "../administration/policy-author.ts";
 import { type BucketPlan, type BucketScope, planBucket, storeBucket } from "./bucket-plan.ts";
 import { planPruning } from "./pruning.ts";
 import { isIdle, type Run } from "./run.ts";
+import { withSavedRevocations } from "./saved-revocations.ts";
 import { Place } from "./source.ts";
 import { changeOfUsers } from "./user-changes.ts";
 
@@ -32,12 +34,6 @@ const BUCKETS_IN_FLIGHT = 128;
 export interface Target extends Administrator {
   /** The addresses that the client used to connect. */
   readonly addresses: readonly string[];
-}
-
-export interface Difference {
-  /** It has only the fields that change. */
-  readonly entry: Entry;
-  readonly before: Entry | undefined;
 }
 
 export interface Plan {
@@ -72,7 +68,9 @@ export async function planChanges(target: Target, run: Run): Promise<Plan> {
   const administration = new UserAdministration(client, runtime, by);
   const context = await administration.context();
   const store = await readStore(client, runtime, needsUsers(run));
-  const { due, leftOut, warnings } = selectDue(store, run);
+  const { leftOut, ...selected } = selectDue(store, run);
+  const allowed = await withSavedRevocations(client, store, run, selected.due);
+  const { due, warnings } = withoutRemovedUsers(store, run, allowed.due);
   const pruning = planPruning(store, due, declaration, run, record.disabled);
   const wanted = merged(due, pruning.entries);
 
@@ -106,6 +104,8 @@ export async function planChanges(target: Target, run: Run): Promise<Plan> {
     differences: [...ofUsers, ...ofBuckets].map((entry) => ({ entry, before: store.find(entry.kind, entry.name) })),
     losses: bucketPlans.flatMap(({ losses }) => losses),
     warnings: [
+      ...selected.warnings,
+      ...allowed.warnings,
       ...warnings,
       ...usersPolicyWarnings(users, store.users),
       ...ofUsers.flatMap(patternWarnings),
@@ -163,6 +163,28 @@ function selectDue(
     return [];
   });
   return { due, leftOut: [...leftOut], warnings };
+}
+
+/** A start does not create a removed user again. The lines that still name that user must not make the rest of the file fail. */
+function withoutRemovedUsers(
+  { find }: StoreState,
+  { declaration }: Run,
+  due: readonly Entry[],
+): Pick<Plan, "warnings"> & { readonly due: readonly Entry[] } {
+  const missing = ofKind(declaration.entries, "users").filter(({ kind, name, values }) => !values.absent && !find(kind, name));
+  const removed = new Set(missing.map(({ name }) => name)).difference(new Set(ofKind(due, "users").map(({ name }) => name)));
+  const warnings: string[] = [];
+  const stays = ({ kind, name }: Entry, user = ""): boolean => {
+    if (removed.has(user))
+      warnings.push(`the user ${user} has been removed, and gets the ${NOUNS[kind]} ${name} only from \`qdfs provision FILE\``);
+    return !removed.has(user);
+  };
+  const remaining = due.flatMap((entry): readonly Entry[] => {
+    if (entry.kind === "service-accounts") return find(entry.kind, entry.name) || stays(entry, entry.values.user) ? [entry] : [];
+    if (entry.kind !== "groups" || entry.values.members === undefined) return [entry];
+    return [{ ...entry, values: { ...entry.values, members: entry.values.members.filter((user) => stays(entry, user)) } }];
+  });
+  return { due: remaining, warnings };
 }
 
 function patternWarnings({ kind, name, values }: Entry): readonly string[] {

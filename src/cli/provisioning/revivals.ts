@@ -1,8 +1,7 @@
 /** Finds the changes with which a file gives back what somebody has revoked in another way. Pure. */
 import { andList } from "../../core/base/text.ts";
 import { claimOf, type ProvisionRecord, standingOf } from "../../frontends/buckets/provision-record.ts";
-import { type Entry, fieldsOf, NOUNS } from "../../host/provisioning/entries.ts";
-import type { Difference } from "./plan.ts";
+import { type Difference, type Entry, fieldsOf, NOUNS } from "../../host/provisioning/entries.ts";
 
 const ADVICE = "`qdfs provision FILE --if-changed` applies only the fields that you have changed in the file";
 
@@ -48,7 +47,7 @@ function regained(
   return back.length === 0 ? undefined : `its list ${field} has ${andList(back)} again`;
 }
 
-function widening(field: string, stated: unknown, stored: unknown): string | undefined {
+export function widening(field: string, stated: unknown, stored: unknown): string | undefined {
   if (field === "enabled" && stated === true) return "it was disabled, and is enabled again";
   if (field === "public" && stated === "read") return "everybody may read it again";
   if (field === "expires" && stored !== 0 && (stated === 0 || Number(stated) > Number(stored)))

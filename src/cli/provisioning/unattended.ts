@@ -1,12 +1,12 @@
 /** Applies a file when nobody is there to give --yes. The changes that need it wait, and do not hold back the others. */
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
-import { type BucketValues, type Entry, indexOf } from "../../host/provisioning/entries.ts";
+import { type BucketValues, type Difference, type Entry, indexOf } from "../../host/provisioning/entries.ts";
 import { readBuckets, type StoredBucket } from "../../host/provisioning/stored-entries.ts";
 import { type ApplyOptions, applyDeclaration, type Outcome } from "./apply.ts";
 import { checkBucket, type Loss } from "./bucket-changes.ts";
 import type { Declaration } from "./declaration.ts";
-import type { Difference, Target } from "./plan.ts";
+import type { Target } from "./plan.ts";
 import { Place } from "./source.ts";
 
 export interface UnattendedOutcome extends Outcome {

@@ -83,7 +83,13 @@ export interface Claim {
   readonly value: string;
 }
 
-export function claimOf({ salt }: ProvisionRecord, kind: string, name: string, field: string, value: unknown): Claim {
+export function claimOf(
+  { salt }: Pick<ProvisionRecord, "salt">,
+  kind: string,
+  name: string,
+  field: string,
+  value: unknown,
+): Claim {
   const digest = (...more: readonly unknown[]): string =>
     createHmac("sha256", salt)
       .update(canonicalJson([kind, name, field, ...more]))

@@ -15,6 +15,19 @@ const Stored = v.looseObject({
   hadOlderFiles: v.optional(v.boolean()),
   /** The time of the last generation whose users were restored, and salted digests of the restored users and secrets. */
   users: v.optional(v.looseObject({ savedAtMs: v.number(), salt: v.string(), digests: v.array(v.string()) })),
+  /**
+   * For the users and service accounts of the newest restored generation, the digests of the secret that was valid, and of those
+   * that provisioning files had declared. `declared` is undefined if the backup has no provisioning record.
+   */
+  secrets: v.optional(
+    v.looseObject({
+      savedAtMs: v.number(),
+      salt: v.string(),
+      keys: v.array(
+        v.looseObject({ name: v.string(), valid: v.optional(v.string()), declared: v.optional(v.array(v.string())) }),
+      ),
+    }),
+  ),
   unfinished: v.array(v.looseObject({ path: v.string(), from: v.array(v.string()), generation: v.number() })),
 });
 export type RestoreRecord = v.InferOutput<typeof Stored>;

@@ -64,6 +64,12 @@ export type Entry<Of extends Kind = Kind> = {
   [One in Of]: { readonly kind: One; readonly name: string; readonly values: Partial<Values<One>> };
 }[Of];
 
+export interface Difference {
+  /** It has only the fields that change. */
+  readonly entry: Entry;
+  readonly before: Entry | undefined;
+}
+
 export const NOUNS: Readonly<Record<Kind, string>> = {
   buckets: "bucket",
   policies: "policy",

@@ -9,6 +9,7 @@ import { assert, codeOf, ERRORS, type ErrorCode, lostRace, QdfsError } from "../
 import type { Path } from "../../../core/base/ids.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
+import { formatMany } from "../../../core/base/units.ts";
 import { type BucketSettings, defaultSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { unlocked } from "../../../core/cluster/retention/locks.ts";
 import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
@@ -86,6 +87,7 @@ export class FileRestore {
   readonly #pieces: PieceReader;
   readonly #counts: FileCounts = { files: 0, versions: 0, sizeBytes: 0, unchanged: 0, differing: 0, skippedVersions: 0 };
   readonly #closedWindows = new Map<string, Promise<unknown>>();
+  readonly #redated = { count: 0, example: "" };
 
   constructor(job: FileJob) {
     this.#job = job;
@@ -140,6 +142,14 @@ export class FileRestore {
       }
     });
     return this.#counts;
+  }
+
+  /** After `run`. A version is never older than the one below it, so the saved date cannot return on top of an early write. */
+  dateWarnings(): readonly string[] {
+    const { count, example } = this.#redated;
+    if (count === 0 || !this.#job.isReplacement) return [];
+    const files = `${formatMany(count, "file")} that this store had written or deleted, such as ${JSON.stringify(example)}`;
+    return [`the present time replaces the saved date of ${files}. --into with a new bucket keeps the dates`];
   }
 
   async *#acceptedLines(onDamage: (list: ListReference, error: QdfsError) => void): AsyncGenerator<Line> {
@@ -207,8 +217,15 @@ export class FileRestore {
     } else if (steps.length === 0) counts.unchanged += one;
     else if (isWhole) {
       counts.files += one;
+      this.#noteDates(path, stored, steps);
       events.restored?.(path);
     }
+  }
+
+  #noteDates(path: Path, stored: readonly Version[], steps: readonly Step[]): void {
+    if (stored.length === 0 || isMarker(path) || steps.every(({ keepsTime }) => keepsTime)) return;
+    this.#redated.count += 1;
+    this.#redated.example ||= path;
   }
 
   #requireHistory(path: Path, skippedVersions: number): void {

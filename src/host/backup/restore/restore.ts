@@ -22,7 +22,7 @@ import { readStoreSettings } from "../settings/read-settings.ts";
 import { openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
 import { restoreProvisionRecord } from "../settings/saved-record.ts";
 import { parseSavedSettings, type SavedSettings } from "../settings/saved-settings.ts";
-import { UserHistory, withRestoredUsers } from "../settings/user-history.ts";
+import { savedSecrets, UserHistory, withRestoredUsers } from "../settings/user-history.ts";
 import {
   bucketWarnings,
   identityWarnings,
@@ -123,6 +123,7 @@ export async function restoreStore(
   const run: Run = { admin, source, options, events, stores, situation, placement, plans };
   if (!dryRun) await writeSettings(run, identities);
   const counts = await files.run();
+  for (const text of files.dateWarnings()) events.warn(text);
   if (!dryRun) await finish(run, refused);
   return {
     ...counts,
@@ -171,10 +172,18 @@ async function writeSettings(run: Run, identities: IdentityPlan): Promise<void> 
   await client.requireFeature("originalTimes", "a backup can be restored");
   if (isReplacement) await recordUnfinished(client, placement.from, [unfinishedPart(run, placement.from)]);
   if (isBeforeTakeOver) await changeRestoreRecord(client, () => ({ hadOlderFiles }));
+  if (isReplacement) await recordSecrets(run);
   if (withUsers) await writeIdentities(run, identities);
   const names = plans.map(({ name }) => name);
   const now = withUsers ? (await readStoreSettings(client, runtime, names)).settings : present;
   for (const text of await restoreBuckets(admin, plans, now)) events.warn(text);
+}
+
+async function recordSecrets({ stores: { client, runtime, saved }, source }: Run): Promise<void> {
+  const { startedAtMs } = source.generation;
+  await changeRestoreRecord(client, ({ secrets }) =>
+    secrets && secrets.savedAtMs >= startedAtMs ? {} : { secrets: savedSecrets(saved, startedAtMs, runtime.random.hex(32)) },
+  );
 }
 
 /** The users count as restored only after the last write, so an interrupted restore repeats all three. */

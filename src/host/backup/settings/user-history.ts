@@ -28,6 +28,27 @@ export function withRestoredUsers(before: RestoredUsers, saved: SavedSettings, s
   return { ...before, savedAtMs, digests };
 }
 
+/** What a provisioning file that is applied after the restore needs to know, so that it does not undo a revocation. */
+export function savedSecrets(saved: SavedSettings, savedAtMs: number, newSalt: string): RestoreRecord["secrets"] {
+  const [all, record] = [usersIn(saved), recordIn(saved)];
+  const salt = record?.salt ?? newSalt;
+  const claim = (kind: KeyKind, name: string, secret = "") => claimOf({ salt }, kind, name, "secret-key", secret);
+  const valid = new Map(
+    workingKeys(all, savedAtMs).map(({ kind, name, secretKey }) => [name, claim(kind, name, secretKey).value]),
+  );
+  const declaredAs = (kind: KeyKind, name: string): readonly string[] => {
+    // A file that has removed or pruned a key may also declare it again.
+    if (record === undefined || standingOf(record, claimOf(record, kind, name, "absent", false)) !== "latest") return [];
+    return (record.fields[claim(kind, name).field] ?? []).map(([value]) => value);
+  };
+  const keys = [...all.users.keys(), ...all.serviceAccounts.keys(), ...removedIn(saved)].map((name) => ({
+    name,
+    valid: valid.get(name),
+    declared: record && [...declaredAs("users", name), ...declaredAs("service-accounts", name)],
+  }));
+  return { savedAtMs, salt, keys: keys.filter((key) => key.declared?.some((one) => one !== key.valid) ?? true) };
+}
+
 function digestOf(salt: string, value: unknown): string {
   return createHmac("sha256", salt).update(canonicalJson(value)).digest("base64").slice(0, DIGEST_CHARS);
 }

@@ -212,3 +212,28 @@ test.if(LONG).each([true, false])(
     expect(await reads(store, ANNA, BERT, CARL)).toEqual([200, 403, 200]);
   },
 );
+
+test.if(LONG)("a file that was deleted here returns with a warning about its date, and the advice keeps the date", async () => {
+  await using lost = await startProvisioned();
+  await using store = await startProvisioned();
+  for (const one of [lost, store]) await one.start(DOCS);
+  await writeTwice(lost, "/docs/a", "/docs/b");
+  const source = await lost.save();
+  await writeTwice(store, "/docs/a");
+  await store.client.remove("/docs/a");
+  expect((await store.restore(source)).warnings).toMatch(/saved date of 1 file .*"\/docs\/a"/);
+  expect((await store.restore(source, { path: "/docs/a", into: "/copy" })).warnings).not.toContain("date");
+  expect(await datesOf(store, "copy")).toEqual(await datesOf(lost, "docs"));
+});
+
+test.if(LONG)("--adopt with --accept gives up an unfinished restore", async () => {
+  await using lost = await startProvisioned();
+  await using store = await startProvisioned();
+  await lost.client.put("/docs/a", Buffer.from("a"));
+  const source = await lost.save();
+  spyOn(source.backup, "readList").mockRejectedValue(new QdfsError("INTERRUPTED", "stopped"));
+  await expect(store.restore(source)).rejects.toThrow("stopped");
+  expect(await unfinishedRestores(store.client)).toHaveLength(1);
+  await store.save({ adopts: true, accepts: true });
+  expect(await unfinishedRestores(store.client)).toEqual([]);
+});
