@@ -55,6 +55,8 @@ test("the name of a webhook can have hyphens, unless it would share its progress
   const { webhooks } = withWebhooks({ "ENABLE_my-app": "on", "ENDPOINT_my-app": ENDPOINT });
   expect(distinctWebhooks(webhooks)).toMatchObject([{ name: "my-app" }]);
   expect(() => distinctWebhooks([...webhooks, { name: "my_app", url: ENDPOINT }])).toThrow("must differ");
+  for (const name of ["__provisioned", "__restores"])
+    expect(() => distinctWebhooks([{ name, url: ENDPOINT }])).toThrow("reserved");
 });
 
 test("a move reports the targets, events and encryption that it cannot keep", () => {

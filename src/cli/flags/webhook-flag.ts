@@ -7,6 +7,8 @@ import {
   BACKUP_COUNTERS,
   BACKUP_RUNS,
   BACKUP_SCHEDULE,
+  PROVISIONED,
+  RESTORES,
   SIGN_INS,
   WEBHOOK_FORMAT,
   webhookName,
@@ -28,7 +30,7 @@ function tokenVariableOf(name: string): string {
 export function distinctWebhooks(all: readonly WebhookOptions[]): readonly WebhookOptions[] {
   const webhooks = [...new Map(all.map((webhook) => [webhook.name, webhook])).values()];
   const reserved = webhooks.find(({ name }) =>
-    [BACKUP_COUNTERS, BACKUP_RUNS, BACKUP_SCHEDULE, SIGN_INS, WEBHOOK_FORMAT].includes(webhookName(name)),
+    [BACKUP_COUNTERS, BACKUP_RUNS, BACKUP_SCHEDULE, PROVISIONED, RESTORES, SIGN_INS, WEBHOOK_FORMAT].includes(webhookName(name)),
   );
   if (reserved !== undefined)
     throw new QdfsError("BAD_USAGE", `the name ${reserved.name} is reserved, so no webhook can have it`);

@@ -1,8 +1,9 @@
 /** Decides what becomes of the fields that a provisioning file has dropped. Pruning deletes no data and widens no right. Pure. */
 import type { ProvisionRecord } from "../../frontends/buckets/provision-record.ts";
-import { parseUserPolicy } from "../../frontends/iam/policy/user-dialect.ts";
+import { statementsOf } from "../../frontends/iam/user-directory.ts";
 import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
 import type { Users } from "../../frontends/iam/users/model.ts";
+import { BUILT_IN_POLICIES } from "../../frontends/iam/users/named-policies.ts";
 import { effectsIn, howToEnd, isRight } from "../../host/provisioning/dropped.ts";
 import { defaultOf, type Entry, fieldsOf, indexOf, merged, NOUNS, ofKind } from "../../host/provisioning/entries.ts";
 import { type FieldName, shownPath } from "../../host/provisioning/outline.ts";
@@ -62,6 +63,7 @@ export function planPruning(
     warnings: [
       ...staying.map(stays),
       ...abandoned.filter((one) => effectOf(one) === "right").map(isInForce),
+      ...endings.filter((entry) => fieldsOf(entry).has("cors")).map(corsWarning),
       ...returning.warnings,
     ],
     marksFor: (users) => [
@@ -98,18 +100,32 @@ function returningKeys(
     accessKeys: new Set(disabled.map(({ entry }) => entry.name)),
     entries: wanted.flatMap(({ entry }) => (marked.has(entry.name) ? ({ ...entry, values: { enabled: true } } as Entry) : [])),
     warnings: wanted
-      .filter(({ entry, isPruned }) => isPruned && !marked.has(entry.name) && !enabledByFile.has(entry))
-      .map(
-        ({ entry: { kind, name } }) =>
-          `the ${NOUNS[kind]} ${name} stays disabled, because somebody else has disabled or changed it. To enable it, state \`enabled = true\` and run \`qdfs provision FILE\``,
-      ),
+      .filter(({ entry, isPruned }) => isPruned && !marked.has(entry.name))
+      .map(({ entry }) => {
+        const [key, cause] = [
+          `the ${NOUNS[entry.kind]} ${entry.name}`,
+          "somebody else or an earlier file has disabled or changed it",
+        ];
+        return enabledByFile.has(entry)
+          ? `${key} is enabled again, although ${cause}. To keep it disabled, state \`enabled = false\``
+          : `${key} stays disabled, because ${cause}. To enable it, state \`enabled = true\` and run \`qdfs provision FILE\``;
+      }),
   };
+}
+
+/** CORS rules both allow and restrict, and only the gateways know which origins they accept without them. */
+function corsWarning({ name }: Entry): string {
+  return `without its CORS rules, the bucket ${name} accepts the origins of --cors-origin. For \`qdfs server\`, the default is every origin`;
 }
 
 /** Returns the function that judges a dropped right. `entries` are those of the store with the file's own changes. */
 function judgeFor({ buckets }: StoreState, entries: readonly Entry[]): (right: FieldName) => Verdict {
   const find = indexOf(entries);
-  const denying = new Set(ofKind(entries, "policies").flatMap(({ name, values }) => (hasDeny(values.policy) ? name : [])));
+  const harmless = new Set(BUILT_IN_POLICIES.keys());
+  for (const { name, values } of ofKind(entries, "policies")) {
+    if (onlyAllows(values.policy)) harmless.add(name);
+    else harmless.delete(name);
+  }
   const ofBucket = ({ name, field }: FieldName): Verdict => {
     const bucket = buckets.get(name);
     if (bucket?.settings.copyOf !== undefined) return {};
@@ -120,16 +136,17 @@ function judgeFor({ buckets }: StoreState, entries: readonly Entry[]): (right: F
   };
   return (right) => {
     const entry = find(right.kind, right.name);
-    if (entry?.kind === "users" || entry?.kind === "groups") return judgeHolder(entry, right.field, denying);
+    if (entry?.kind === "users" || entry?.kind === "groups") return judgeHolder(entry, right.field, harmless);
     if (entry?.kind === "service-accounts") return entry.values.enabled ? { values: { enabled: false } } : {};
     return ofBucket(right);
   };
 }
 
-function judgeHolder({ kind, name, values }: Entry<"users" | "groups">, field: string, denying: ReadonlySet<string>): Verdict {
+/** `harmless` are the policies that only allow. One that is missing or cannot be read denies everything. */
+function judgeHolder({ kind, name, values }: Entry<"users" | "groups">, field: string, harmless: ReadonlySet<string>): Verdict {
   if (kind === "users" && name === ROOT_USER) return { reason: "all service accounts of the root key depend on it" };
   if (field === "absent") return values.enabled ? { values: { enabled: false } } : {};
-  const policies = values.policies?.filter((policy) => denying.has(policy)) ?? [];
+  const policies = values.policies?.filter((policy) => !harmless.has(policy)) ?? [];
   const denial = policies.length === 0 ? undefined : `of the Deny in ${policies.join(", ")}`;
   if (field === "policies" && denial) return { values: { policies }, reason: `${denial}. Policies without a Deny are detached` };
   if (field === "members" && denial) return { reason: denial };
@@ -137,6 +154,6 @@ function judgeHolder({ kind, name, values }: Entry<"users" | "groups">, field: s
   return { values: { [field]: [] } };
 }
 
-function hasDeny(document: object | null | undefined): boolean {
-  return !!document && parseUserPolicy(JSON.stringify(document)).statements.some(({ effect }) => effect === "Deny");
+function onlyAllows(document: object | null | undefined): boolean {
+  return statementsOf(JSON.stringify(document ?? null), false)?.every(({ effect }) => effect === "Allow") ?? false;
 }

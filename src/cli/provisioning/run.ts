@@ -2,6 +2,7 @@
 import {
   type Claim,
   type ProvisionRecord,
+  SERVERS_MAX,
   withClaims,
   withOrigin,
   withProblem,
@@ -79,9 +80,19 @@ export function afterSuccess(
   const after = {
     ...solved.reduce((all, name) => withProblem(all, name, undefined), applied),
     ...filesAfter(run.record, declaration, run, remaining),
+    ...outdatedAfter(current, run),
     ...(!isOlder && !isSame && { file: declaration.source.name, entries }),
   };
   return isSameValue(after, current) ? current : after;
+}
+
+/** The command clears the list, so that a machine which is gone does not stay in it. */
+function outdatedAfter({ outdated = [] }: ProvisionRecord, run: Run): Pick<ProvisionRecord, "outdated"> {
+  const { server } = run;
+  if (server === undefined) return outdated.length === 0 ? {} : { outdated: [] };
+  const isOutdated = skippedWarnings(run).length > 0;
+  if (isOutdated === outdated.includes(server)) return {};
+  return { outdated: isOutdated ? [...outdated, server].slice(-SERVERS_MAX) : outdated.filter((name) => name !== server) };
 }
 
 function withVersion(current: ProvisionRecord, run: Run): ProvisionRecord {

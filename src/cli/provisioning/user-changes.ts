@@ -112,12 +112,11 @@ function setRights(holder: changes.Holder, values: Partial<HolderValues>, place:
       if (wanted === undefined) return all;
       const { policies } = "user" in holder ? changes.requireUser(all, holder.user) : changes.requireGroup(all, holder.group);
       const old = policies.filter((name) => (grantNamed(all, name)?.level ?? "policies") === field);
-      const detach = changes.detachPolicies(holder, old);
       if (field === "policies") {
         const grant = wanted.find((name) => grantNamed(all, name));
         if (grant !== undefined)
           throw place.at(field).mistake(`the policy ${grant} stands for a grant. Use read or write instead`);
-        return changes.inOrder(detach, changes.attachPolicies(holder, wanted))(all, context);
+        return changes.setPolicies(holder, [...policies.filter((name) => !old.includes(name)), ...wanted])(all, context);
       }
       // The bucket of a grant that stays may have been deleted.
       const held = new Set(old.map((name) => grantNamed(all, name)?.path));
@@ -127,7 +126,7 @@ function setRights(holder: changes.Holder, values: Partial<HolderValues>, place:
         .find((bucket) => !isBucket(bucket) || /[*?$]/.test(bucket));
       if (unknown !== undefined) throw place.at(field).mistake(`there is no bucket called ${JSON.stringify(unknown)}`);
       const added = wanted.map((grant) => attachGrant(holder, { path: pathOfGrant(grant), level: field }));
-      return changes.inOrder(detach, ...added, ...old.map(removeIfUnused))(all, context);
+      return changes.inOrder(changes.detachPolicies(holder, old), ...added, ...old.map(removeIfUnused))(all, context);
     };
   };
   return changes.inOrder(...(["policies", "read", "write"] as const).map((field) => at(place.at(field), setList(field))));

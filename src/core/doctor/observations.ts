@@ -205,6 +205,8 @@ export interface ProvisionDrift {
   readonly differences: readonly string[];
   /** The rights and rules that a file has dropped and that are still in force, each with the line that ends it. */
   readonly dropped: readonly string[];
+  /** The servers whose file has counted as an older one. */
+  readonly outdated: readonly string[];
 }
 
 export type UnfinishedRestore = {

@@ -10,7 +10,19 @@ export function provisionFindings({ provisionProblems = [], provisionDrift }: Ob
       fix: ["qdfs provision FILE   # after you have corrected the file; a restart applies it, too"],
     }),
   );
-  return provisionDrift ? [...failures, ...droppedFindings(provisionDrift), ...driftFindings(provisionDrift)] : failures;
+  if (provisionDrift === undefined) return failures;
+  return [
+    ...failures,
+    ...provisionDrift.outdated.map(olderFinding),
+    ...droppedFindings(provisionDrift),
+    ...driftFindings(provisionDrift),
+  ];
+}
+
+function olderFinding(server: string): DoctorFinding {
+  const what = `${server || "the server"} has skipped a part of its provisioning file, because a newer file has been applied`;
+  const fix = ["qdfs provision FILE   # with the file that is to be in force; give every machine that file"];
+  return finding("provision-older", "note", what, { fix });
 }
 
 function droppedFindings({ dropped }: ProvisionDrift): readonly DoctorFinding[] {

@@ -22,7 +22,7 @@ const VALUES_MAX = 32;
 /** How many fields are remembered beside those of the present file. */
 const FIELDS_MAX = 20_000;
 const PROBLEM_CHARS_MAX = 1_000;
-const SERVERS_MAX = 1_000;
+export const SERVERS_MAX = 1_000;
 const DIGEST_CHARS = 12;
 export const RECORD_TIMEOUT_MS = 2_000;
 
@@ -30,7 +30,7 @@ export const RECORD_TIMEOUT_MS = 2_000;
 const StoredOutline = v.array(v.tuple([v.string(), v.string(), v.array(v.string())]));
 export type Outline = v.InferOutput<typeof StoredOutline>;
 
-/** Release 0.6.0 keeps `origin`, `files`, `main` and `disabled` without reading them. */
+/** Release 0.6.0 keeps `origin` and the optional fields after `entries` without reading them. */
 const Stored = v.looseObject({
   salt: v.string(),
   /** The process that is applying a file (lease.ts). */
@@ -60,13 +60,23 @@ const Stored = v.looseObject({
   ),
   /** What the file with `prune` has adopted, and the dropped rights that had to stay, because they also restrict. */
   main: v.optional(v.looseObject({ adopted: StoredOutline, kept: StoredOutline })),
-  /** The access keys that pruning has disabled, each with a stamp that changes when somebody enables and disables it again. */
+  /** The access keys that pruning has disabled, each with a stamp that changes when somebody else disables it, too. */
   disabled: v.optional(v.array(v.tuple([v.string(), v.string()]))),
+  /** The servers whose last start has skipped a part of their file, because it counted as an older one. */
+  outdated: v.optional(v.array(v.string())),
+  /** The salts of the digests in restore-record.ts. They are here because 0.6.0 hides only this register from readers. */
+  restoreSalts: v.optional(v.array(v.string())),
 });
 export type ProvisionRecord = v.InferOutput<typeof Stored>;
 
 export function provisionRegister(client: Client): StoredValue<ProvisionRecord> {
   return new StoredValue(client, PROVISIONED, json(Stored, "the record of the provisioning file"));
+}
+
+/** Undefined: no file has been applied, not even in part. */
+export async function readAppliedRecord(client: Client): Promise<ProvisionRecord | undefined> {
+  const record = (await provisionRegister(client).read())?.value;
+  return record && Object.keys(record.fields).length > 0 ? record : undefined;
 }
 
 export function isProvisionRecord(value: unknown): value is ProvisionRecord {

@@ -171,7 +171,7 @@ export class UserDirectory {
 /** The statements of a policy. Undefined: this version cannot parse it. */
 type Attached = readonly Statement[] | undefined;
 
-function statementsOf(text: string, isMoved: boolean): Attached {
+export function statementsOf(text: string, isMoved: boolean): Attached {
   try {
     const key = `${isMoved} ${text}`;
     const statements = parsed.get(key) ?? parseUserPolicy(text, isMoved).statements;

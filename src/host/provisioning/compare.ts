@@ -3,7 +3,13 @@ import type { Client } from "../../client/client.ts";
 import { isExpected } from "../../core/base/errors.ts";
 import type { ProvisionDrift } from "../../core/doctor/observations.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { claimOf, provisionRegister, RECORD_TIMEOUT_MS, standingOf } from "../../frontends/buckets/provision-record.ts";
+import {
+  claimOf,
+  provisionRegister,
+  RECORD_TIMEOUT_MS,
+  readAppliedRecord,
+  standingOf,
+} from "../../frontends/buckets/provision-record.ts";
 import { undeclarableSettings } from "../../frontends/buckets/setting-traits.ts";
 import { readSnapshot } from "../../frontends/iam/users/account.ts";
 import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
@@ -36,7 +42,7 @@ export async function provisionDrift(client: Client, runtime: Runtime): Promise<
         .filter((field) => effectOf(field) === "right")
         .map((field) => `${shownPath(field)} of ${file.path}. ${howToEnd(field)}`),
     );
-    return { file: record.file, differences, dropped };
+    return { file: record.file, differences, dropped, outdated: record.outdated ?? [] };
   } catch (error) {
     if (!isExpected(error)) throw error;
     return undefined;
@@ -63,7 +69,7 @@ export interface ProvisionedState {
 }
 
 export async function readProvisioned(client: Client, runtime: Runtime): Promise<ProvisionedState> {
-  const record = (await provisionRegister(client).read())?.value;
+  const record = await readAppliedRecord(client);
   if (record === undefined) return { buckets: new Map(), hasAllUsers: false, isDeclared: () => false, isAbsent: () => false };
   const isDeclared = (entry: Entry): boolean =>
     [...fieldsOf(entry)].every(

@@ -124,7 +124,7 @@ export function userEntries(all: Users): readonly Entry[] {
   ];
 }
 
-/** Identifies one period in which a key is disabled. A new secret ends the period, too. Undefined: it is not disabled. */
+/** Changes whenever somebody disables the key or gives it a new secret. Undefined: it is not disabled. */
 export function stampOf({ users, serviceAccounts }: Users, accessKey: string): string | undefined {
   const [user, account] = [users.get(accessKey), serviceAccounts.get(accessKey)];
   if (user?.isEnabled === false) return `${user.id}:${user.sessionEpoch}`;

@@ -9,7 +9,13 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { PROVISIONED, USERS } from "../../../src/core/base/register-name.ts";
 import { provisionFindings } from "../../../src/core/doctor/provisioning.ts";
 import { provisionRegister } from "../../../src/frontends/buckets/provision-record.ts";
-import { addUser, attachPolicies, inOrder, setUserEnabled } from "../../../src/frontends/iam/users/changes.ts";
+import {
+  addUser,
+  attachPolicies,
+  inOrder,
+  setUserEnabled,
+  updateServiceAccount,
+} from "../../../src/frontends/iam/users/changes.ts";
 import { provisionDrift } from "../../../src/host/provisioning/compare.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
@@ -280,4 +286,49 @@ test("a file that has waited for --yes is known as an older one later", async ()
   await store.run({ ...waiting, users: anna(READS) }, { yes: true });
   await store.start(JSON.stringify(waiting));
   expect(await store.user("anna")).toEqual(READS);
+});
+
+test("a pruned key that somebody has disabled, too, is enabled only by a line that says so, and with a warning", async () => {
+  await using store = await startStore();
+  const full = main({ users: { ...anna(), ...bert(), carl: bert({ enabled: true }).bert }, "service-accounts": key() });
+  await store.run(full);
+  await store.run(main({ users: anna() }));
+  const disable = updateServiceAccount("key", { isEnabled: false });
+  await store.users.change(setUserEnabled("bert", false), setUserEnabled("carl", false), disable);
+  const { differences, said } = await store.run(full);
+  expect(differences.map(({ entry }) => entry.name)).toEqual(["carl"]);
+  expect(said).toMatch(/bert stays disabled.*\n.*carl is enabled again.*\n.*key stays disabled/);
+});
+
+test("the doctor names a file that a start has taken for an older one, until a file is applied", async () => {
+  await using store = await startStore();
+  const [small, large] = [main({ users: anna() }), main({ users: anna(WRITES) })];
+  const kinds = async () =>
+    provisionFindings({ provisionDrift: await provisionDrift(store.client, runtime) }).map(({ kind }) => kind);
+  await store.run(small, { server: "a" });
+  for (const [content, server] of [
+    [small, undefined],
+    [large, "a"],
+  ] as const) {
+    await store.run(large);
+    await store.run(small, { server: "a" });
+    expect([await store.user("anna"), await kinds()]).toEqual([WRITES, ["provision-older"]]);
+    const before = await store.versionsOf(PROVISIONED);
+    await store.run(small, { server: "a" });
+    expect(await store.versionsOf(PROVISIONED)).toEqual(before);
+    await store.run(content, { server });
+    expect(await kinds()).toEqual([]);
+  }
+});
+
+test("pruning keeps a policy that is missing or unreadable, and says that CORS falls back to the gateways' origins", async () => {
+  await using store = await startStore();
+  const policies = Object.fromEntries(["gone", "newer"].map((name) => [name, { policy: policy("Allow", "s3:*") }]));
+  const users = anna({ policies: ["gone", "newer", "readonly"] });
+  await store.run(main({ buckets: { abc: { cors: RULES.cors } }, policies, users }));
+  const text = JSON.stringify(policy("Allow", "future:Action"));
+  await store.users.change((all) => ({ ...all, policies: new Map([["newer", { ...all.policies.get("newer"), text }]]) }));
+  const { said } = await store.run(main({ users: anna(READS) }));
+  expect(await store.status(ANNA, "GET", "/abc")).toBe(403);
+  expect(said).toContain("the bucket abc accepts the origins of --cors-origin");
 });

@@ -118,11 +118,12 @@ export function setUserSecret(name: string, secretKey: string): Change {
   });
 }
 
+/** Disabling counts as a change even for a disabled user, so that a provisioning file which has pruned it leaves it disabled. */
 export function setUserEnabled(name: string, isEnabled: boolean): Change {
   return changeUser(name, (user) => ({
     ...user,
     isEnabled,
-    sessionEpoch: user.sessionEpoch + (user.isEnabled && !isEnabled ? 1 : 0),
+    sessionEpoch: user.sessionEpoch + (isEnabled ? 0 : 1),
   }));
 }
 
@@ -238,8 +239,11 @@ export function updateServiceAccount(accessKey: string, settings: ServiceAccount
     const old = requireServiceAccount(before, accessKey);
     const account = withSettings(old, settings, nowMs);
     const keeps = (...fields: (keyof ServiceAccount)[]): boolean => fields.every((field) => account[field] === old[field]);
+    // As in `setUserEnabled`, a manager's disabling always counts as a change.
     const keepsAccess =
-      keeps("secretKey", "needsSecret", "isEnabled", "expiresAtMs") && isSamePolicy(account.policy ?? "", old.policy ?? "");
+      !(by === "manager" && settings.isEnabled === false) &&
+      keeps("secretKey", "needsSecret", "isEnabled", "expiresAtMs") &&
+      isSamePolicy(account.policy ?? "", old.policy ?? "");
     const locked = lockedLimits(before, old);
     const isLocked = (limit: KeyLimit): boolean => locked.includes(limit) || (by === "manager" && settings[limit] !== undefined);
     const all = withLock(before, account, limitsOn(account).filter(isLocked));

@@ -8,6 +8,7 @@ import {
   type Outline,
   type ProvisionRecord,
   provisionRegister,
+  readAppliedRecord,
 } from "../../../frontends/buckets/provision-record.ts";
 import type { Users } from "../../../frontends/iam/users/model.ts";
 import { among, namesIn, outlineOf } from "../../provisioning/outline.ts";
@@ -22,8 +23,9 @@ const WithRecord = v.object({ provisioned: v.custom<ProvisionRecord>(isProvision
  * an outdated file does not look like an edit that returns to an earlier value.
  */
 export async function recordToSave(client: Client): Promise<ProvisionRecord | undefined> {
-  const record = (await provisionRegister(client).read())?.value;
-  if (record === undefined) return undefined;
+  const stored = await readAppliedRecord(client);
+  if (stored === undefined) return undefined;
+  const { outdated, restoreSalts, ...record } = stored;
   const histories = Object.entries(record.fields).map(([field, history]) => [field, history.map(([value]) => [value, []])]);
   const files = record.files?.map(({ origin: _, ...file }) => file);
   return { ...record, files, fields: Object.fromEntries(histories), holder: "", renewedAtMs: 0, servers: [], begun: [] };
@@ -43,7 +45,8 @@ export async function restoreProvisionRecord(client: Client, settings: SavedSett
   const marks = renewedMarks(saved, usersIn(settings), users);
   await provisionRegister(client).update((own = saved) => {
     const disabled = [...new Map([...(own.disabled ?? []), ...marks])];
-    if (!hasOwnFile(own, saved)) return { ...saved, servers: own.servers, begun: own.begun, disabled };
+    if (!hasOwnFile(own, saved))
+      return { ...saved, servers: own.servers, begun: own.begun, restoreSalts: own.restoreSalts, disabled };
     return { ...own, files: mergedFiles(own, saved), main: mergedMain(own, saved), disabled };
   });
 }
