@@ -63,11 +63,11 @@ export async function ask({ origin, headers, tls }: Link, target: string, asked:
   return await fetchFrom(`${origin}${target}`, { ...asked, headers: { ...headers, ...asked.headers } }, tls);
 }
 
-function loginNeeded(address: string): QdfsError {
+export function loginNeeded(address: string): QdfsError {
   return new QdfsError("ACCESS_DENIED", `this cluster is secure. ${LOGIN_ADVICE}`, { address });
 }
 
-function notSecure(address: string): QdfsError {
+export function notSecure(address: string): QdfsError {
   return new QdfsError(
     "ACCESS_DENIED",
     `the server at ${address} is open, but you are logged in to a secure cluster. Nothing was sent to it. Is the address right?`,

@@ -12,6 +12,8 @@ import { connectTcp } from "./tcp.ts";
 
 /** The header in which a server with TLS gives its name, in unencrypted replies. */
 export const SERVER_HEADER = "x-qdfs-server";
+/** The header in which the gRPC port of such a server gives its CA certificates: each PEM in base64, separated by commas. */
+export const CA_HEADER = "x-qdfs-ca";
 /** The path at which a server with TLS gives its name and its CA certificate, without authentication. */
 export const INTRODUCTION_TARGET = "/cluster";
 
@@ -25,6 +27,8 @@ export interface HttpPort {
   readonly isPlain: boolean;
   /** The name that the server claims its certificate has. Undefined if the server has no TLS. */
   readonly server?: string | undefined;
+  /** Present if the gRPC port was asked: the CA certificates that it claims, in PEM. Servers before 0.7.0 send none. */
+  readonly cas?: readonly string[];
 }
 
 /**
@@ -42,7 +46,8 @@ export async function findHttpPort(address: string, signal: AbortSignal): Promis
   if (location === undefined) return { http: address, isPlain: true, server };
   const { protocol, host } = new URL(location);
   const isPlain = protocol === "http:";
-  return { http: host, isPlain, server: isPlain ? server : String(server) };
+  const cas = (headerIn(answer, CA_HEADER)?.split(",") ?? []).map((ca) => Buffer.from(ca, "base64").toString());
+  return { http: host, isPlain, server: isPlain ? server : String(server), cas };
 }
 
 /** What the server with this HTTP port says at INTRODUCTION_TARGET. Rejects like fetch. */

@@ -15,18 +15,24 @@ import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
-import { bearerIn, credentialRefusal, delegationOf, fileRoleOf, tokenKeyIdIn, verifiedExpiryOf } from "./file-credential.ts";
+import {
+  ANY_SUPERNODE,
+  accountOfServer,
+  bearerIn,
+  boundDelegationIn,
+  credentialRefusal,
+  delegationOf,
+  fileRoleOf,
+  tokenKeyIdIn,
+  verifiedExpiryOf,
+} from "./file-credential.ts";
 import { certifiedNameOf, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { RecentCallers } from "./last-seen.ts";
 import { keyIdNamedIn, keyRefusalOf, ProofChecker, proofAndOwner } from "./proof.ts";
-import { isSuperNode, partsOf } from "./server-names.ts";
 import { identityOf, validateExpiry } from "./table.ts";
 
 /** For how many file credentials the check of the signature is remembered. */
 const VERIFIED_MAX = 1_000;
-
-/** All SuperNodes prove themselves with the cluster key, so a delegation to one of them has this name. */
-const ANY_SUPERNODE = "sn";
 
 interface Known {
   readonly key: Uint8Array;
@@ -149,8 +155,9 @@ export class Gatekeeper implements Gate {
   /** The caller's `proved.owner` is the delegation with which this server acts for it. */
   bearerOf(credential: string, address: string): Caller {
     return this.#noting(address, () => {
-      const self = isSuperNode(this.server) ? ANY_SUPERNODE : (partsOf(this.server)?.server ?? "");
-      const owner = this.#delegations.get(credential)?.owner ?? delegationOf(credential, self);
+      const self = accountOfServer(this.server);
+      const owner =
+        this.#delegations.get(credential)?.owner ?? delegationOf(credential, self) ?? boundDelegationIn(credential, this.server);
       if (owner === undefined)
         throw credentialRefusal("this cluster is secure, so Files needs `authorization: Bearer CREDENTIAL`");
       const { keyId, grant } = this.#signerOf(owner, self);

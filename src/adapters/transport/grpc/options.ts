@@ -56,7 +56,7 @@ export const SERVER_OPTIONS: ServerOptions = {
 };
 
 /** Creates a client for the gRPC port at `address`. It uses TLS only if `link` has TLS options. */
-export function clientOf(address: string, link: Link | undefined, options: ChannelOptions = {}): Client {
+export function clientOf(address: string, link: Pick<Link, "tls"> | undefined, options: ChannelOptions = {}): Client {
   const tls = link?.tls;
   const all = { ...CHANNEL_OPTIONS, ...options };
   if (tls === undefined) return new Client(address, credentials.createInsecure(), all);

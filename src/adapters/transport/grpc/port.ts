@@ -6,7 +6,7 @@ import type { Server, Socket } from "node:net";
 import { createSecureContext, TLSSocket } from "node:tls";
 import type { Gate } from "../../../core/ports.ts";
 import { peekingServer, TLS } from "../first-bytes.ts";
-import { SERVER_HEADER } from "../server-hints.ts";
+import { CA_HEADER, SERVER_HEADER } from "../server-hints.ts";
 
 /** The first bytes of each HTTP/2 connection (RFC 9113 section 3.4). No HTTP/1 request begins like this. */
 const HTTP2 = "PRI ";
@@ -71,10 +71,16 @@ function securely(cert: string, key: string, grpc: (socket: Socket) => void): (s
   };
 }
 
+/** While the cluster key is rotated, tokens of the former key need the former CA. */
+function identityHeaders(gate: Gate): string {
+  const cas = [gate.tls.ca, gate.introduction?.().former].flatMap((ca) => (ca && typeof ca === "string" ? [btoa(ca)] : []));
+  return `${SERVER_HEADER}: ${gate.server}\r\n${CA_HEADER}: ${cas.join(",")}\r\n`;
+}
+
 function redirect(request: string, http: string, gate: Gate | undefined): string {
   const target = /^\S+ (\/\S*) HTTP\/1/.exec(request)?.[1] ?? "/";
   const named = /\r\nhost:[ \t]*([^\s/]+?)(?::\d+)?[ \t]*\r\n/i.exec(request)?.[1] ?? "localhost";
   const location = `${gate && !gate.isMixed ? "https" : "http"}://${http.startsWith(":") ? named : ""}${http}${target}`;
-  const server = gate ? `${SERVER_HEADER}: ${gate.server}\r\n` : "";
+  const server = gate ? identityHeaders(gate) : "";
   return `HTTP/1.1 307 Temporary Redirect\r\nlocation: ${location}\r\n${server}content-length: 0\r\nconnection: close\r\n\r\n`;
 }
