@@ -3,6 +3,7 @@ import { andList } from "../../core/base/text.ts";
 import { claimOf, type ProvisionRecord, standingOf } from "../../frontends/buckets/provision-record.ts";
 import { type Difference, type Entry, fieldsOf, NOUNS } from "../../host/provisioning/entries.ts";
 
+const COMBINED_ITEMS_MAX = 8;
 const ADVICE = "`qdfs provision FILE --if-changed` applies only the fields that you have changed in the file";
 
 /** `record` is the one from before the run. */
@@ -28,13 +29,16 @@ function changesOf(record: ProvisionRecord, entry: Entry, before: Entry): readon
     const old = stored.get(field);
     // A secret that a file has replaced may have leaked, too.
     if (field === "secret-key") return standing(value) === "new" ? [] : "a secret key that was replaced is valid again";
+    // Whether one policy is narrower than another cannot be told in general.
+    if (field === "policy" && standing(value) === "latest" && standing(old) !== "latest")
+      return "a change of its policy is undone, which may have been a restriction";
     if (Array.isArray(value) && Array.isArray(old))
       return regained(field, value, old, (list) => standing(list) === "latest") ?? [];
     return (!wasPruned && standing(value) === "latest" && widening(field, value, old)) || [];
   });
 }
 
-/** The record has only digests. So in a list that the file has changed too, only a single revoked item can be recognized. */
+/** The record has only digests. So if the file has changed the list too, this tries out which items it had before. */
 function regained(
   field: string,
   stated: readonly string[],
@@ -43,8 +47,14 @@ function regained(
 ): string | undefined {
   if (!["read", "write", "policies", "members"].includes(field) || wasStated(stored)) return undefined;
   const added = [...new Set(stated).difference(new Set(stored))];
-  const back = wasStated(stated) ? added : added.filter((item) => wasStated([...stored, item].sort()));
+  const back = wasStated(stated) ? added : (guessesAmong(added).find((some) => wasStated([...stored, ...some].sort())) ?? []);
   return back.length === 0 ? undefined : `its list ${field} has ${andList(back)} again`;
+}
+
+/** All subsets of a short list, and the single items of a long one. */
+function guessesAmong(items: readonly string[]): readonly (readonly string[])[] {
+  if (items.length > COMBINED_ITEMS_MAX) return items.map((item) => [item]);
+  return Array.from({ length: 2 ** items.length }, (_, bits) => items.filter((_item, index) => (bits >> index) & 1));
 }
 
 export function widening(field: string, stated: unknown, stored: unknown): string | undefined {

@@ -115,3 +115,15 @@ ${user("bert")}`;
   expect(await warningsOf(fresh, user("carl", 'read = ["uploads"]'), {}, "second.toml")).toEqual([]);
   expect(await old.start(`${text}absent = true\n[buckets.uploads]`)).toContain("relies on [users.bert], which");
 });
+
+test("the command names a policy that was changed by hand, and several revoked items of an edited list", async () => {
+  await using store = await startProvisioned();
+  const policy = (Action: string) => JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
+  const file = (action: string, more = "") =>
+    `[policies.own]\npolicy = '${policy(action)}'\n${user("anna", `policies = ["readonly", "writeonly"${more}]`)}`;
+  for (const action of ["s3:GetObject", "s3:*"]) expect(await warningsOf(store, file(action))).toEqual([]);
+  await store.users.change(changes.putPolicy("own", policy("s3:GetObject")), changes.setPolicies({ user: "anna" }, []));
+  const said = (await warningsOf(store, file("s3:*", ', "own"'))).join();
+  expect(said).toContain("policy own: a change of its policy is undone");
+  expect(said).toContain("has readonly and writeonly again");
+});
