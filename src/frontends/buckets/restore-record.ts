@@ -1,12 +1,15 @@
 /** What a store remembers about restores from the backup of another cluster, so that their order does not matter. */
+import { createHash } from "node:crypto";
 import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { RESTORES } from "../../core/base/register-name.ts";
 import type { UnfinishedRestore } from "../../core/doctor/observations.ts";
+import { emptyRecord, provisionRegister } from "./provision-record.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
 const EXAMINE_TIMEOUT_MS = 2_000;
+const SALTS_MAX = 32;
 
 const Stored = v.looseObject({
   /** `--activate` or `--adopt` has run, so the store is no longer a replacement store. */
@@ -39,7 +42,7 @@ function registerOf(client: Client): StoredValue<RestoreRecord> {
 }
 
 export async function readRestoreRecord(client: Client, timeoutMs?: number): Promise<RestoreRecord> {
-  return (await registerOf(client).read(timeoutMs))?.value ?? EMPTY;
+  return await withSalts(client, (await registerOf(client).read(timeoutMs))?.value ?? EMPTY, timeoutMs);
 }
 
 /** Stores the fields that `change` returns. It writes nothing if they have those values already. */
@@ -47,10 +50,49 @@ export async function changeRestoreRecord(
   client: Client,
   change: (before: RestoreRecord) => Partial<RestoreRecord>,
 ): Promise<void> {
-  await registerOf(client).update((before = EMPTY) => {
+  await registerOf(client).update(async (stored = EMPTY) => {
+    const before = await withSalts(client, stored);
     const after = { ...before, ...change(before) };
-    return JSON.stringify(after) === JSON.stringify(before) ? undefined : after;
+    return JSON.stringify(after) === JSON.stringify(before) ? undefined : await withoutSalts(client, after);
   });
+}
+
+/**
+ * Release 0.6.0 shows this register to every reader of the whole store, who could try out guesses at secrets. So the salts are
+ * stored in the provisioning record, and only their hashes are stored here.
+ */
+async function withoutSalts(client: Client, record: RestoreRecord): Promise<RestoreRecord> {
+  const salts = saltsIn(record);
+  const [first] = salts;
+  if (first === undefined) return record;
+  await provisionRegister(client).update((before = emptyRecord(hashOf(`provisioning ${first}`))) => {
+    const { restoreSalts = [] } = before;
+    if (salts.every((salt) => restoreSalts.includes(salt))) return before;
+    return { ...before, restoreSalts: [...new Set([...salts, ...restoreSalts])].slice(0, SALTS_MAX) };
+  });
+  return mapSalts(record, hashOf);
+}
+
+async function withSalts(client: Client, stored: RestoreRecord, timeoutMs?: number): Promise<RestoreRecord> {
+  if (saltsIn(stored).length === 0) return stored;
+  const salts = (await provisionRegister(client).read(timeoutMs))?.value.restoreSalts ?? [];
+  return mapSalts(stored, (hash) => salts.find((salt) => hashOf(salt) === hash) ?? hash);
+}
+
+function saltsIn({ users, secrets }: RestoreRecord): readonly string[] {
+  return [users, secrets].flatMap((part) => part?.salt ?? []);
+}
+
+function mapSalts({ users, secrets, ...rest }: RestoreRecord, map: (salt: string) => string): RestoreRecord {
+  return {
+    ...rest,
+    users: users && { ...users, salt: map(users.salt) },
+    secrets: secrets && { ...secrets, salt: map(secrets.salt) },
+  };
+}
+
+function hashOf(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
 }
 
 /** Undefined: the cluster cannot answer now, or the client may not ask. */

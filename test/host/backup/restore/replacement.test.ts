@@ -2,8 +2,9 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { runActivation } from "../../../../src/cli/transfers/restore-store.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { RESTORES } from "../../../../src/core/base/register-name.ts";
 import { unfinishedRestoreFindings } from "../../../../src/core/doctor/restores.ts";
-import { unfinishedRestores } from "../../../../src/frontends/buckets/restore-record.ts";
+import { readRestoreRecord, unfinishedRestores } from "../../../../src/frontends/buckets/restore-record.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { readUsers } from "../../../../src/frontends/iam/users/administration.ts";
 import { ANNA, BERT, SECRETS, startProvisioned } from "../../../cli/provisioning/store.ts";
@@ -236,4 +237,14 @@ test.if(LONG)("--adopt with --accept gives up an unfinished restore", async () =
   expect(await unfinishedRestores(store.client)).toHaveLength(1);
   await store.save({ adopts: true, accepts: true });
   expect(await unfinishedRestores(store.client)).toEqual([]);
+});
+
+test("the register of restores, which 0.6.0 shows to readers, holds no salt", async () => {
+  await using lost = await startProvisioned();
+  await using store = await startProvisioned();
+  await lost.start(USERS);
+  await store.restore(await lost.save());
+  const { users, secrets } = await readRestoreRecord(store.client);
+  const text = new TextDecoder().decode((await store.client.read(RESTORES)).bytes);
+  for (const { salt } of [users, secrets]) expect(text).not.toContain(salt);
 });
