@@ -83,7 +83,7 @@ export class EditedFile {
     removeDanglingNames(this.#tables);
   }
 
-  /** Declares every entry as enabled and without rights. That exposes leftover rights which a disabled key or a wider grant hid. */
+  /** Declares every entry as enabled and without rights. That exposes rights which a disabled key or a wider grant hid. */
   dropAllRights(): void {
     for (const [table, fields] of Object.entries(CHOICES)) this.#tables.set(table, "enabled" in fields ? { enabled: true } : {});
   }
@@ -111,7 +111,7 @@ export class EditedFile {
     if (Array.isArray(team?.members)) team.members = team.members.filter((member) => member !== name);
   }
 
-  /** The present file, with all buckets, and with the restrictions that the output has named. Naming a mere right excuses nothing. */
+  /** The present file, with all buckets and the restrictions that the output named. Naming a mere right excuses nothing. */
   get textOfNewStore(): string {
     const tables = structuredClone(this.#tables);
     for (const table of ["groups.team", ...BUCKETS.map((name) => `buckets.${name}`)]) tables.set(table, tables.get(table) ?? {});

@@ -1,5 +1,5 @@
 /**
- * A file with `prune` is edited at random, and applied by the command or by a restart. In between, the machine is lost and restored.
+ * A file with `prune` is edited at random, and applied by the command or a restart. In between, the machine is lost and restored.
  * Real requests must then get the rights of a new store with the last file. QDFS_FUZZ_SEED selects other histories.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
