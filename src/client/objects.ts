@@ -22,6 +22,8 @@ export interface ImportedOptions {
 export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions, Pick<PutOptions, "ifAbsent"> {}
 
 export interface ObjectPutOptions extends PutOptions, ImportedOptions {
+  /** Called once the content has ended. If it returns a checksum that the content does not have, the put fails with CORRUPT. */
+  readonly expectedChecksum?: () => string | undefined;
   /**
    * With `ifVersion`: the expected checksum of that version's attributes, so that the put also fails if they changed in place.
    */

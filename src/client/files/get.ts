@@ -118,7 +118,7 @@ async function* chunked(
 }
 
 /** The error for a read that lost a race with writers. It is not NOT_FOUND, because the file may have existed throughout. */
-function replacedDuringRead(path: Path): QdfsError {
+export function replacedDuringRead(path: Path): QdfsError {
   return new QdfsError("CONFLICT", `${path} was changed several times while it was being read. Read it again`, { path });
 }
 
@@ -136,7 +136,8 @@ export async function isStillKept(ports: GetPorts, path: Path, version: Version)
   return kept.some(({ operation }) => operation.random === version.operation.random);
 }
 
-function rangeWithin(path: Path, { sizeBytes }: Version, { start, end }: ByteRange): ByteRange {
+/** Cuts a range off at the end of the content. @throws QdfsError BAD_USAGE: it does not begin within the content */
+export function rangeWithin(path: Path, { sizeBytes }: Pick<Version, "sizeBytes">, { start, end }: ByteRange): ByteRange {
   const inside = Number.isInteger(start) && start >= 0 && start < sizeBytes && end >= start;
   if (!inside)
     throw new QdfsError(

@@ -48,6 +48,9 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
         return { current, unfinished };
       },
     });
+    const expected = options.expectedChecksum?.();
+    if (expected && expected !== uploaded.checksum)
+      throw new QdfsError("CORRUPT", `${path}: the content that arrived does not match its checksum; nothing was done`, { path });
     const onDone = async () => {
       if (unfinished !== undefined) await closeUpload(ports, unfinished);
       if (uploaded.extents.length === 0) options.onProgress?.(uploaded.sizeBytes);

@@ -2970,6 +2970,18 @@ export interface PutFileRequest {
   readonly metadata: Readonly<Record<string, string>>;
   /** since the Unix epoch; 0: now */
   readonly modifiedAtMs: number;
+  /** permission bits; 0: unknown; octal 100000: none */
+  readonly mode?: number;
+  /** to be added to modified_at_ms; below 1,000,000 */
+  readonly modifiedNs?: number;
+  /** a modified_at_ms of 0 means the Unix epoch, not now */
+  readonly hasModifiedAt?: boolean;
+  /** store a symbolic link, whose target is the content */
+  readonly link?: boolean;
+  /** the author; empty: "grpc@" and the caller's address */
+  readonly by?: string;
+  /** as in FileInfo; if the content has another one, fail with DATA_LOSS */
+  readonly checksum?: string;
 }
 
 export interface PutFilePiece {
@@ -2981,6 +2993,8 @@ export interface PutFilePiece {
   readonly last: boolean;
   /** in the first piece: the expected size; a file above 128 GiB needs it */
   readonly sizeHintBytes: number;
+  /** as in PutFileRequest, for a client that knows it only at the last piece */
+  readonly checksum?: string;
 }
 
 export interface DeleteFileRequest {
@@ -2988,6 +3002,8 @@ export interface DeleteFileRequest {
   /** as in PutFileRequest */
   readonly ifVersion: number;
   readonly ifVersionId: string;
+  /** as in PutFileRequest */
+  readonly by?: string;
 }
 
 export interface FileChangeReply {
@@ -3003,6 +3019,8 @@ export interface FileChangeReply {
   readonly checksum: string;
   /** the rules of the bucket that the change has passed */
   readonly warnings: readonly FileRuleWarning[];
+  /** how many replicas had the version of a put on disk */
+  readonly acks?: number;
 }
 
 export interface FileRuleWarning {
@@ -3037,6 +3055,12 @@ export interface FileReply {
   readonly guarantee: string;
   /** the replicas that said which version they hold */
   readonly datanodes: readonly string[];
+  /** the DataNode that described the version */
+  readonly answeredBy?: string;
+  /** the replica of an eventual read knows age_ms */
+  readonly hasAge?: boolean;
+  /** the reply includes every change that is at least this old */
+  readonly ageMs?: number;
 }
 
 /** One version of a file. */
@@ -3056,6 +3080,11 @@ export interface FileInfo {
   readonly link: boolean;
   /** this version is a deletion */
   readonly deleted: boolean;
+  /** as in PutFileRequest */
+  readonly mode?: number;
+  readonly modifiedNs?: number;
+  /** the HTTP headers that S3 clients get with this version */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface ListFilesRequest {
@@ -3070,6 +3099,8 @@ export interface ListFilesRequest {
   readonly limit: number;
   /** `nextAfter` of the previous page */
   readonly after: string;
+  /** list nothing, and reply with `cluster`; this needs no SuperNode */
+  readonly describeCluster?: boolean;
 }
 
 export interface ListFilesReply {
@@ -3080,6 +3111,22 @@ export interface ListFilesReply {
   readonly incomplete: string;
   /** says why `copy` is "unknown" for some entries */
   readonly unconfirmed: string;
+  /** how old an eventual listing may be */
+  readonly ageMs?: number;
+  readonly cluster?: FilesCluster | null;
+}
+
+export interface FilesCluster {
+  /** the replicas of each file */
+  readonly n: number;
+  /** the write quorum */
+  readonly w: number;
+  /** the read quorum */
+  readonly r: number;
+  readonly quorumName: string;
+  readonly datanodes: readonly string[];
+  /** how long a deletion is remembered */
+  readonly tombstoneGraceMs: number;
 }
 
 export interface ListedFile {
@@ -3095,6 +3142,8 @@ export interface ListedFile {
    * say. Empty for a directory, and from servers before 0.6.0.
    */
   readonly copy: string;
+  readonly writtenAtMs?: number;
+  readonly by?: string;
 }
 
 export interface FileVersionsRequest {
@@ -3367,6 +3416,7 @@ export interface Messages {
   readonly FileInfo: FileInfo;
   readonly ListFilesRequest: ListFilesRequest;
   readonly ListFilesReply: ListFilesReply;
+  readonly FilesCluster: FilesCluster;
   readonly ListedFile: ListedFile;
   readonly FileVersionsRequest: FileVersionsRequest;
   readonly FileVersionsReply: FileVersionsReply;

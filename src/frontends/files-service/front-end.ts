@@ -1,6 +1,6 @@
 /** Answers the calls of the gRPC service Files (files.proto): moves their messages within the memory budget, and audits them. */
 
-import type { FilesCall, FilesFrontEnd, FilesMethod } from "../../adapters/transport/grpc/files.ts";
+import { CHANGES, type FilesCall, type FilesFrontEnd, type FilesMethod } from "../../adapters/transport/grpc/files.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { INLINE_BYTES_MAX, KIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
@@ -15,7 +15,6 @@ export const UNARY_BYTES_MAX = 4_000_000;
 const PIECE_BYTES = 256 * KIB;
 /** A walk through a local directory yields paths such as `./a`, whose dot is not meant as a part of the name. */
 const LEADING_DOTS = /^(?:\.(?:\/+|$))+/;
-const CHANGES: readonly FilesMethod[] = ["Put", "PutStream", "Delete"];
 
 type RequestName = `${"PutFile" | "GetFile" | "StatFile" | "ListFiles" | "DeleteFile" | "FileVersions"}Request`;
 /** The work of a call. A change returns its reply. A read sends its own replies, and returns undefined. */
@@ -95,7 +94,13 @@ export class FrontEnd implements FilesFrontEnd {
     const { file, sizeHintBytes } = first;
     if (file === null) throw new QdfsError("BAD_REQUEST", "the first piece must have `file`");
     const { signal } = call.stream;
-    await this.#run(call, file.path, (files) => files.put(file, contentOf(call, first), { signal, sizeHintBytes }));
+    let checksum = file.checksum;
+    const content = contentOf(call, first, (piece) => {
+      checksum = piece.checksum || checksum;
+    });
+    await this.#run(call, file.path, (files) =>
+      files.put(file, content, { signal, sizeHintBytes, expectedChecksum: () => checksum }),
+    );
   }
 
   async #get(call: FilesCall, file: OpenedFile): Promise<undefined> {
@@ -138,13 +143,19 @@ async function nextPiece({ stream }: FilesCall): Promise<PutFilePiece> {
 }
 
 /** The content of an upload. It fails unless the client marks its end, because a stream that is cut can end like a whole one. */
-async function* contentOf(call: FilesCall, first: PutFilePiece): AsyncGenerator<Uint8Array> {
+async function* contentOf(
+  call: FilesCall,
+  first: PutFilePiece,
+  onPiece: (piece: PutFilePiece) => void,
+): AsyncGenerator<Uint8Array> {
+  onPiece(first);
   if (first.file !== null) yield first.file.content;
   yield first.content;
   for (let piece = first; !piece.last; ) {
     piece = await nextPiece(call);
     if (piece.file !== null || piece.sizeHintBytes !== 0)
       throw new QdfsError("BAD_REQUEST", "only the first piece may have `file` or `size_hint_bytes`; nothing was stored");
+    onPiece(piece);
     yield piece.content;
   }
   if ((await call.stream.receive()) !== undefined)

@@ -1,15 +1,19 @@
 /** Translates the messages of files.proto into calls of the client, and the results back. */
 
 import type { Client } from "../../client/client.ts";
-import type { Content, ExpectedVersion, PutOptions, ReadOptions } from "../../client/types.ts";
+import type { ObjectPutOptions } from "../../client/objects.ts";
+import type { Content, ExpectedVersion, ReadFacts, ReadOptions } from "../../client/types.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import { NS_PER_MS } from "../../core/register/attributes.ts";
 import {
   type DeleteFileRequest,
   type FileChangeReply,
   type FileInfo,
   type FileReply,
+  type FilesCluster,
   type FileVersionsReply,
   type FileVersionsRequest,
   type GetFileRequest,
@@ -42,7 +46,7 @@ export class FileOperations {
   readonly #readers = new Set<NodeNumber>();
   #acceptors: readonly NodeNumber[] = [];
 
-  /** `path` is the absolute path of the request. `by` is recorded as the author in an open cluster. */
+  /** `path` is the absolute path of the request. `by` is the author of a change that names none. */
   constructor(client: Client, path: string, by: string) {
     this.#path = path;
     this.#by = by;
@@ -52,25 +56,31 @@ export class FileOperations {
     });
   }
 
-  async put(request: PutFileRequest, content: Content, options: PutOptions): Promise<FileChangeReply> {
-    const { ifAbsent, ack, contentType, metadata, modifiedAtMs } = request;
+  async put(request: PutFileRequest, content: Content, options: ObjectPutOptions): Promise<FileChangeReply> {
+    const { ifAbsent, ack, contentType, metadata, modifiedAtMs, modifiedNs = 0, mode } = request;
+    if (modifiedNs >= NS_PER_MS) throw new QdfsError("BAD_USAGE", `modified_ns must be below ${NS_PER_MS}, not ${modifiedNs}`);
     const {
       version,
       random,
       guarantee,
       node,
+      acks,
       sizeBytes,
       checksum,
       warnings = [],
     } = await this.#client.put(this.#path, content, {
+      expectedChecksum: () => request.checksum,
       ...options,
       ifAbsent,
       ifVersion: expectedIn(request),
       ack: ack || undefined,
       contentType,
       metadata,
-      modifiedAtMs: modifiedAtMs || undefined,
-      by: this.#by,
+      modifiedAtMs: request.hasModifiedAt ? modifiedAtMs : modifiedAtMs || undefined,
+      modifiedNs,
+      mode,
+      kind: request.link ? "link" : "file",
+      by: request.by || this.#by,
     });
     return {
       version,
@@ -78,6 +88,7 @@ export class FileOperations {
       guarantee,
       coordinator: node,
       datanodes: namesOf(this.#acceptors),
+      acks,
       sizeBytes,
       checksum,
       warnings,
@@ -90,7 +101,7 @@ export class FileOperations {
       random,
       node,
       warnings = [],
-    } = await this.#client.remove(this.#path, { ifVersion: expectedIn(request), by: this.#by });
+    } = await this.#client.remove(this.#path, { ifVersion: expectedIn(request), by: request.by || this.#by });
     const datanodes = namesOf(this.#acceptors);
     return {
       version,
@@ -119,7 +130,8 @@ export class FileOperations {
     return this.#replyOf(await this.#client.stat(this.#path, readOptionsOf(request)));
   }
 
-  async list({ recursive, datanode, eventual, limit, after }: ListFilesRequest): Promise<ListFilesReply> {
+  async list({ recursive, datanode, eventual, limit, after, describeCluster }: ListFilesRequest): Promise<ListFilesReply> {
+    if (describeCluster) return { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", cluster: await this.#cluster() };
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
     const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 2, after });
     const found = await Array.fromAsync(listing);
@@ -129,7 +141,8 @@ export class FileOperations {
     const page = found.slice(0, end);
     const copies = datanode === "" ? undefined : this.#client.copiesOn(datanode, page);
     const entries = (await Array.fromAsync(copies ?? page)).map((entry) => ({ copy: "", ...entry }));
-    return { entries, nextAfter: last?.path ?? "", incomplete: listing.incomplete, unconfirmed: copies?.cause ?? "" };
+    const { incomplete, ageMs } = listing;
+    return { entries, nextAfter: last?.path ?? "", incomplete, ageMs, unconfirmed: copies?.cause ?? "" };
   }
 
   async versions({ limit, below }: FileVersionsRequest): Promise<FileVersionsReply> {
@@ -139,8 +152,22 @@ export class FileOperations {
     return { versions: found.slice(0, count).map(infoOf), nextBelow: last?.version ?? 0, datanodes: namesOf(this.#readers) };
   }
 
-  #replyOf({ version, guarantee }: { readonly version: Version; readonly guarantee: string }): FileReply {
-    return { file: infoOf(version), content: NO_BYTES, guarantee, datanodes: namesOf(this.#readers) };
+  async #cluster(): Promise<FilesCluster> {
+    const { policy, nodes } = await this.#client.refreshMap();
+    const { n, w, r, name: quorumName } = policy;
+    return {
+      n,
+      w,
+      r,
+      quorumName,
+      datanodes: namesOf(nodes.map(({ number }) => number)),
+      tombstoneGraceMs: tombstoneGraceMs(policy),
+    };
+  }
+
+  #replyOf({ version, guarantee, node, ageMs }: ReadFacts & { readonly version: Version }): FileReply {
+    const age = ageMs !== undefined && { hasAge: true, ageMs: Math.ceil(ageMs) };
+    return { file: infoOf(version), content: NO_BYTES, guarantee, datanodes: namesOf(this.#readers), answeredBy: node, ...age };
   }
 }
 

@@ -20,16 +20,22 @@ import { OpenLimit } from "../open-limit.ts";
 import { addressOf, authorizationIn } from "./callers.ts";
 import { methodDefinition } from "./options.ts";
 import { PulledCall } from "./pulled-call.ts";
-import type { Status } from "./status.ts";
+import { FAILURE_KEY, type Status, statusOf } from "./status.ts";
 
 export const FILES_SERVICE = "qdfs.v1.Files";
 const METHODS = ["Put", "PutStream", "Get", "GetStream", "Stat", "List", "Delete", "Versions"] as const;
 export type FilesMethod = (typeof METHODS)[number];
+export const CHANGES: readonly FilesMethod[] = ["Put", "PutStream", "Delete"];
 const METHOD_BY_PATH: ReadonlyMap<string, FilesMethod> = new Map(METHODS.map((name) => [`/${FILES_SERVICE}/${name}`, name]));
 
 const CALLS_MAX = 1_024;
 /** Clients refuse trailers above 8 KiB, and percent-encoding makes up to nine bytes of a character. */
 const DETAILS_LENGTH_MAX = 700;
+/** The room in the trailers for the message and the complete error together. */
+const ERROR_BYTES_MAX = 7_000;
+export const ERROR_KEY = "qdfs-error";
+/** This trailer tells a client that the server knows the optional fields of files.proto. */
+export const REVISION_KEY = "qdfs-revision";
 
 export interface FilesCall {
   readonly method: FilesMethod;
@@ -104,7 +110,7 @@ export class FilesService {
     try {
       identity = await identify();
       await this.#answer({ method, stream, ...identity });
-      stream.end({ code: status.OK, details: "OK", metadata: new Metadata() });
+      stream.end({ code: status.OK, details: "OK", metadata: newTrailers() });
     } catch (error) {
       const failure = this.#failureOf(error, method);
       // The credential may have expired or been revoked during the call.
@@ -152,15 +158,24 @@ export class FilesService {
 
 type Identity = Pick<FilesCall, "caller" | "delegation">;
 
+function newTrailers(): Metadata {
+  const metadata = new Metadata();
+  metadata.set(REVISION_KEY, "1");
+  return metadata;
+}
+
 /**
  * A client's library reports a lost connection as UNAVAILABLE, too, so a status code alone cannot promise that nothing was done.
  * A trailer does. FAILED_PRECONDITION is kept for what a retry cannot change.
  */
-export function filesStatusOf({ code, message }: QdfsError): Status {
-  const metadata = new Metadata();
-  metadata.set("qdfs-error", code);
+export function filesStatusOf(error: QdfsError): Status {
+  const { code, message } = error;
+  const metadata = newTrailers();
+  metadata.set(ERROR_KEY, code);
   metadata.set("qdfs-outcome", isDefinite(code) ? "refused" : "unknown");
   const details = message.slice(0, DETAILS_LENGTH_MAX).toWellFormed();
+  for (const failure of statusOf(error).metadata.get(FAILURE_KEY))
+    if (encodeURI(details).length + failure.toString("base64").length <= ERROR_BYTES_MAX) metadata.set(FAILURE_KEY, failure);
   const { grpc, retry } = ERRORS[code];
   if (retry === "check") return { code: status.UNKNOWN, details, metadata };
   const isTransient = code === "SUPERSEDED" || (retry === "later" && grpc === status.FAILED_PRECONDITION);

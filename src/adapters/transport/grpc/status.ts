@@ -1,12 +1,12 @@
 /**
  * Converts between QdfsErrors and gRPC statuses. The complete error travels in the trailing metadata, so that nothing is lost.
  */
-import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { Metadata, type StatusObject, status } from "@grpc/grpc-js";
 import { ERRORS, isOperatingFailure, type QdfsError } from "../../../core/base/errors.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
 import { errorOf, failureOf } from "../../../core/wire/failure.ts";
 
-const FAILURE_KEY = "qdfs-failure-bin";
+export const FAILURE_KEY = "qdfs-failure-bin";
 const failureCodec = codecOf("Failure");
 
 /** How a handler of grpc-js reports an error. */
@@ -23,7 +23,7 @@ export function statusOf(error: QdfsError): Status {
 }
 
 /** The QdfsError with which the server ended the call. Undefined if gRPC itself ended it, or a server that is not ours. */
-export function errorFromStatus(error: ServiceError): QdfsError | undefined {
+export function errorFromStatus(error: StatusObject): QdfsError | undefined {
   const packed = error.metadata?.get(FAILURE_KEY)[0];
   if (!(packed instanceof Buffer)) return undefined;
   try {
@@ -35,7 +35,7 @@ export function errorFromStatus(error: ServiceError): QdfsError | undefined {
 }
 
 /** Says in a few words why gRPC itself ended a call. grpc-js gives the cause only as text. */
-export function reasonOf(error: ServiceError): string {
+export function reasonOf(error: StatusObject): string {
   if (error.code === status.DEADLINE_EXCEEDED) return "timed out";
   if (error.details.includes("ECONNREFUSED")) return "connection refused";
   if (/ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(error.details)) return "unknown host";

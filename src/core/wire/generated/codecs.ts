@@ -5597,7 +5597,7 @@ function writeBucketNamesReply(w: DirectWriter, m: Message): void {
   if (m.more != null) w.uint32(16).bool(m.more);
 }
 function readPutFileRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", content: NO_BYTES, ifAbsent: false, ifVersion: 0, ifVersionId: "", ack: 0, contentType: "", metadata: {}, modifiedAtMs: 0 };
+  const m: Message = { path: "", content: NO_BYTES, ifAbsent: false, ifVersion: 0, ifVersionId: "", ack: 0, contentType: "", metadata: {}, modifiedAtMs: 0, mode: 0, modifiedNs: 0, hasModifiedAt: false, link: false, by: "", checksum: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5610,6 +5610,12 @@ function readPutFileRequest(r: StrictReader, outer: number): Message {
       case 58: m.contentType = r.string(); break;
       case 66: r.entry(m.metadata); break;
       case 72: m.modifiedAtMs = r.int64(); break;
+      case 80: m.mode = r.uint32(); break;
+      case 88: m.modifiedNs = r.uint32(); break;
+      case 96: m.hasModifiedAt = r.bool(); break;
+      case 104: m.link = r.bool(); break;
+      case 114: m.by = r.string(); break;
+      case 122: m.checksum = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5626,9 +5632,15 @@ function writePutFileRequest(w: DirectWriter, m: Message): void {
   if (m.contentType != null) w.uint32(58).string(m.contentType);
   if (m.metadata != null) for (const key in m.metadata) w.uint32(66).fork().uint32(10).string(key).uint32(18).string(m.metadata[key]).ldelim();
   if (m.modifiedAtMs != null) w.uint32(72).int64(m.modifiedAtMs);
+  if (m.mode != null) w.uint32(80).uint32(m.mode);
+  if (m.modifiedNs != null) w.uint32(88).uint32(m.modifiedNs);
+  if (m.hasModifiedAt != null) w.uint32(96).bool(m.hasModifiedAt);
+  if (m.link != null) w.uint32(104).bool(m.link);
+  if (m.by != null) w.uint32(114).string(m.by);
+  if (m.checksum != null) w.uint32(122).string(m.checksum);
 }
 function readPutFilePiece(r: StrictReader, outer: number): Message {
-  const m: Message = { file: null, content: NO_BYTES, last: false, sizeHintBytes: 0 };
+  const m: Message = { file: null, content: NO_BYTES, last: false, sizeHintBytes: 0, checksum: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5636,6 +5648,7 @@ function readPutFilePiece(r: StrictReader, outer: number): Message {
       case 18: m.content = r.bytes(); break;
       case 24: m.last = r.bool(); break;
       case 32: m.sizeHintBytes = r.uint64(); break;
+      case 42: m.checksum = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5647,15 +5660,17 @@ function writePutFilePiece(w: DirectWriter, m: Message): void {
   if (m.content != null) w.uint32(18).bytes(m.content);
   if (m.last != null) w.uint32(24).bool(m.last);
   if (m.sizeHintBytes != null) w.uint32(32).uint64(m.sizeHintBytes);
+  if (m.checksum != null) w.uint32(42).string(m.checksum);
 }
 function readDeleteFileRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", ifVersion: 0, ifVersionId: "" };
+  const m: Message = { path: "", ifVersion: 0, ifVersionId: "", by: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 16: m.ifVersion = r.uint64(); break;
       case 26: m.ifVersionId = r.string(); break;
+      case 34: m.by = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5666,9 +5681,10 @@ function writeDeleteFileRequest(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(10).string(m.path);
   if (m.ifVersion != null) w.uint32(16).uint64(m.ifVersion);
   if (m.ifVersionId != null) w.uint32(26).string(m.ifVersionId);
+  if (m.by != null) w.uint32(34).string(m.by);
 }
 function readFileChangeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, versionId: "", guarantee: "", coordinator: "", datanodes: [], sizeBytes: 0, checksum: "", warnings: [] };
+  const m: Message = { version: 0, versionId: "", guarantee: "", coordinator: "", datanodes: [], sizeBytes: 0, checksum: "", warnings: [], acks: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5680,6 +5696,7 @@ function readFileChangeReply(r: StrictReader, outer: number): Message {
       case 48: m.sizeBytes = r.uint64(); break;
       case 58: m.checksum = r.string(); break;
       case 66: m.warnings.push(readFileRuleWarning(r, r.enter())); break;
+      case 72: m.acks = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -5695,6 +5712,7 @@ function writeFileChangeReply(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(48).uint64(m.sizeBytes);
   if (m.checksum != null) w.uint32(58).string(m.checksum);
   if (m.warnings != null) for (const value of m.warnings) { w.uint32(66).fork(); writeFileRuleWarning(w, value); w.ldelim(); }
+  if (m.acks != null) w.uint32(72).uint32(m.acks);
 }
 function readFileRuleWarning(r: StrictReader, outer: number): Message {
   const m: Message = { bucket: "", rule: "", message: "" };
@@ -5758,7 +5776,7 @@ function writeStatFileRequest(w: DirectWriter, m: Message): void {
   if (m.eventual != null) w.uint32(24).bool(m.eventual);
 }
 function readFileReply(r: StrictReader, outer: number): Message {
-  const m: Message = { file: null, content: NO_BYTES, guarantee: "", datanodes: [] };
+  const m: Message = { file: null, content: NO_BYTES, guarantee: "", datanodes: [], answeredBy: "", hasAge: false, ageMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5766,6 +5784,9 @@ function readFileReply(r: StrictReader, outer: number): Message {
       case 18: m.content = r.bytes(); break;
       case 26: m.guarantee = r.string(); break;
       case 34: m.datanodes.push(r.string()); break;
+      case 42: m.answeredBy = r.string(); break;
+      case 48: m.hasAge = r.bool(); break;
+      case 56: m.ageMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -5777,9 +5798,12 @@ function writeFileReply(w: DirectWriter, m: Message): void {
   if (m.content != null) w.uint32(18).bytes(m.content);
   if (m.guarantee != null) w.uint32(26).string(m.guarantee);
   if (m.datanodes != null) for (const value of m.datanodes) w.uint32(34).string(value);
+  if (m.answeredBy != null) w.uint32(42).string(m.answeredBy);
+  if (m.hasAge != null) w.uint32(48).bool(m.hasAge);
+  if (m.ageMs != null) w.uint32(56).uint64(m.ageMs);
 }
 function readFileInfo(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, versionId: "", sizeBytes: 0, checksum: "", contentType: "", metadata: {}, modifiedAtMs: 0, writtenAtMs: 0, by: "", link: false, deleted: false };
+  const m: Message = { version: 0, versionId: "", sizeBytes: 0, checksum: "", contentType: "", metadata: {}, modifiedAtMs: 0, writtenAtMs: 0, by: "", link: false, deleted: false, mode: 0, modifiedNs: 0, headers: {} };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5794,6 +5818,9 @@ function readFileInfo(r: StrictReader, outer: number): Message {
       case 74: m.by = r.string(); break;
       case 80: m.link = r.bool(); break;
       case 88: m.deleted = r.bool(); break;
+      case 96: m.mode = r.uint32(); break;
+      case 104: m.modifiedNs = r.uint32(); break;
+      case 114: r.entry(m.headers); break;
       default: r.skip(tag);
     }
   }
@@ -5812,9 +5839,12 @@ function writeFileInfo(w: DirectWriter, m: Message): void {
   if (m.by != null) w.uint32(74).string(m.by);
   if (m.link != null) w.uint32(80).bool(m.link);
   if (m.deleted != null) w.uint32(88).bool(m.deleted);
+  if (m.mode != null) w.uint32(96).uint32(m.mode);
+  if (m.modifiedNs != null) w.uint32(104).uint32(m.modifiedNs);
+  if (m.headers != null) for (const key in m.headers) w.uint32(114).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
 }
 function readListFilesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "" };
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5824,6 +5854,7 @@ function readListFilesRequest(r: StrictReader, outer: number): Message {
       case 32: m.eventual = r.bool(); break;
       case 40: m.limit = r.uint32(); break;
       case 50: m.after = r.string(); break;
+      case 56: m.describeCluster = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5837,9 +5868,10 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.eventual != null) w.uint32(32).bool(m.eventual);
   if (m.limit != null) w.uint32(40).uint32(m.limit);
   if (m.after != null) w.uint32(50).string(m.after);
+  if (m.describeCluster != null) w.uint32(56).bool(m.describeCluster);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "" };
+  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5847,6 +5879,8 @@ function readListFilesReply(r: StrictReader, outer: number): Message {
       case 18: m.nextAfter = r.string(); break;
       case 26: m.incomplete = r.string(); break;
       case 34: m.unconfirmed = r.string(); break;
+      case 40: m.ageMs = r.uint64(); break;
+      case 50: m.cluster = m.cluster == null && !r.merges ? readFilesCluster(r, r.enter()) : r.merged(tag, m.cluster, readFilesCluster); break;
       default: r.skip(tag);
     }
   }
@@ -5858,9 +5892,36 @@ function writeListFilesReply(w: DirectWriter, m: Message): void {
   if (m.nextAfter != null) w.uint32(18).string(m.nextAfter);
   if (m.incomplete != null) w.uint32(26).string(m.incomplete);
   if (m.unconfirmed != null) w.uint32(34).string(m.unconfirmed);
+  if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
+  if (m.cluster != null) { w.uint32(50).fork(); writeFilesCluster(w, m.cluster); w.ldelim(); }
+}
+function readFilesCluster(r: StrictReader, outer: number): Message {
+  const m: Message = { n: 0, w: 0, r: 0, quorumName: "", datanodes: [], tombstoneGraceMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.n = r.uint32(); break;
+      case 16: m.w = r.uint32(); break;
+      case 24: m.r = r.uint32(); break;
+      case 34: m.quorumName = r.string(); break;
+      case 42: m.datanodes.push(r.string()); break;
+      case 48: m.tombstoneGraceMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFilesCluster(w: DirectWriter, m: Message): void {
+  if (m.n != null) w.uint32(8).uint32(m.n);
+  if (m.w != null) w.uint32(16).uint32(m.w);
+  if (m.r != null) w.uint32(24).uint32(m.r);
+  if (m.quorumName != null) w.uint32(34).string(m.quorumName);
+  if (m.datanodes != null) for (const value of m.datanodes) w.uint32(42).string(value);
+  if (m.tombstoneGraceMs != null) w.uint32(48).uint64(m.tombstoneGraceMs);
 }
 function readListedFile(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", version: 0, sizeBytes: 0, checksum: "", modifiedAtMs: 0, directory: false, link: false, copy: "" };
+  const m: Message = { path: "", version: 0, sizeBytes: 0, checksum: "", modifiedAtMs: 0, directory: false, link: false, copy: "", writtenAtMs: 0, by: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5872,6 +5933,8 @@ function readListedFile(r: StrictReader, outer: number): Message {
       case 48: m.directory = r.bool(); break;
       case 56: m.link = r.bool(); break;
       case 66: m.copy = r.string(); break;
+      case 72: m.writtenAtMs = r.int64(); break;
+      case 82: m.by = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5887,6 +5950,8 @@ function writeListedFile(w: DirectWriter, m: Message): void {
   if (m.directory != null) w.uint32(48).bool(m.directory);
   if (m.link != null) w.uint32(56).bool(m.link);
   if (m.copy != null) w.uint32(66).string(m.copy);
+  if (m.writtenAtMs != null) w.uint32(72).int64(m.writtenAtMs);
+  if (m.by != null) w.uint32(82).string(m.by);
 }
 function readFileVersionsRequest(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", limit: 0, below: 0 };
@@ -6182,6 +6247,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   FileInfo: { read: readFileInfo, write: writeFileInfo },
   ListFilesRequest: { read: readListFilesRequest, write: writeListFilesRequest },
   ListFilesReply: { read: readListFilesReply, write: writeListFilesReply },
+  FilesCluster: { read: readFilesCluster, write: writeFilesCluster },
   ListedFile: { read: readListedFile, write: writeListedFile },
   FileVersionsRequest: { read: readFileVersionsRequest, write: writeFileVersionsRequest },
   FileVersionsReply: { read: readFileVersionsReply, write: writeFileVersionsReply },

@@ -1,0 +1,159 @@
+/** A client's call of Files. It moves one message at a time, and knows whether a failure may have changed a file. */
+import { type Channel, type StatusObject, status } from "@grpc/grpc-js";
+import type { FilesChannel } from "../../../adapters/transport/grpc/channel.ts";
+import { CHANGES, ERROR_KEY, FILES_SERVICE, type FilesMethod, REVISION_KEY } from "../../../adapters/transport/grpc/files.ts";
+import { errorFromStatus, reasonOf } from "../../../adapters/transport/grpc/status.ts";
+import { type ErrorCode, isDefinite, isErrorCode, QdfsError } from "../../../core/base/errors.ts";
+import { typedName } from "../../../core/base/path.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { formatDuration } from "../../../core/base/units.ts";
+import { CHUNK_MEMORY_WAIT_MS, OPERATION_BUDGET_MS } from "../../../core/limits.ts";
+import type { Cancel, Timers } from "../../../core/ports.ts";
+
+/** A server that works may wait for the memory of a message, then for that of a chunk, and then for a quorum. */
+export const STALL_MS = 2 * CHUNK_MEMORY_WAIT_MS + OPERATION_BUDGET_MS;
+
+export interface CallOptions {
+  readonly path: string;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export class Call implements Disposable {
+  /** Whether the server knows the optional fields. It is valid once the server has ended the call. */
+  hasRevision = false;
+  readonly #call: ReturnType<Channel["createCall"]>;
+  readonly #timers: Timers;
+  readonly #address: string;
+  readonly #path: string;
+  readonly #isChange: boolean;
+  readonly #cleanups: Cancel[] = [];
+  #mayHaveChanged = false;
+  #hasEnded = false;
+  #failure: QdfsError | undefined;
+  #onMessage: (message: Buffer) => void = () => {};
+  #onEnd: () => void = () => {};
+
+  /** `onEnd` is called once, however the call ends. */
+  constructor(
+    channel: FilesChannel,
+    timers: Timers,
+    method: FilesMethod,
+    { path, timeoutMs, signal }: CallOptions,
+    onEnd?: Cancel,
+  ) {
+    this.#timers = timers;
+    this.#address = channel.address;
+    this.#path = path;
+    this.#isChange = CHANGES.includes(method);
+    // The streams of grpc-js would buffer 16 messages in each direction, whatever their size.
+    this.#call = channel.client
+      .getChannel()
+      .createCall(`/${FILES_SERVICE}/${method}`, Number.POSITIVE_INFINITY, null, null, null);
+    this.#call.start(channel.metadata(), {
+      onReceiveMetadata: () => {},
+      onReceiveMessage: (message: Buffer) => this.#onMessage(message),
+      onReceiveStatus: (ended) => {
+        this.hasRevision = ended.metadata.get(REVISION_KEY).length > 0;
+        this.#end(ended.code === status.OK ? undefined : this.#failureOf(ended));
+      },
+    });
+    if (onEnd !== undefined) this.#cleanups.push(onEnd);
+    if (timeoutMs !== undefined)
+      this.#cleanups.push(
+        timers.after(timeoutMs, () => this.#abort("DEADLINE", `not finished within ${formatDuration(timeoutMs)}`)),
+      );
+    const interrupt = (): void => this[Symbol.dispose]();
+    signal?.addEventListener("abort", interrupt);
+    this.#cleanups.push(() => signal?.removeEventListener("abort", interrupt));
+  }
+
+  /** Resolves when flow control allows the next message. */
+  async send(message: Buffer): Promise<void> {
+    await this.#waitForServer((done) => this.#call.sendMessageWithContext({ callback: () => done(undefined) }, message));
+  }
+
+  /** Sends the last message, if there is one. Only from now on can the server make a change. */
+  finish(message?: Buffer): void {
+    if (this.#hasEnded) return;
+    this.#mayHaveChanged = this.#isChange;
+    if (message !== undefined) this.#call.sendMessageWithContext({}, message);
+    this.#call.halfClose();
+  }
+
+  /** Resolves with undefined after the last reply. */
+  receive(): Promise<Buffer | undefined> {
+    return this.#waitForServer((done) => {
+      this.#onMessage = done;
+      this.#call.startRead();
+    });
+  }
+
+  /** The only reply of the call. */
+  async reply(): Promise<Buffer> {
+    const reply = await this.receive();
+    if (reply !== undefined && (await this.receive()) === undefined) return reply;
+    throw this.#unfinished("CLUSTER_UNREACHABLE", `${this.#address} did not send exactly one reply`);
+  }
+
+  /** Waits for local work, such as reading a pipe, but rejects as soon as the call fails. */
+  async during<Result>(work: Promise<Result>): Promise<Result> {
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    this.#onEnd = () => reject(this.#failure ?? this.#unfinished("CLUSTER_UNREACHABLE", `${this.#address} ended the call early`));
+    if (this.#hasEnded) this.#onEnd();
+    work.then(resolve, reject);
+    return await promise;
+  }
+
+  /** Cancels the call, unless it has ended. */
+  [Symbol.dispose](): void {
+    this.#abort("INTERRUPTED", "interrupted");
+  }
+
+  async #waitForServer(begin: (done: (message: Buffer | undefined) => void) => void): Promise<Buffer | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<Buffer | undefined>();
+    this.#onEnd = () => (this.#failure === undefined ? resolve(undefined) : reject(this.#failure));
+    if (this.#hasEnded) this.#onEnd();
+    else begin(resolve);
+    const stalled = (): void => this.#abort("DEADLINE", `${this.#address} has made no progress for ${formatDuration(STALL_MS)}`);
+    return await promise.finally(this.#timers.after(STALL_MS, stalled));
+  }
+
+  #abort(code: ErrorCode, why: string): void {
+    if (this.#hasEnded) return;
+    this.#end(this.#unfinished(code, why));
+    this.#call.cancelWithStatus(status.CANCELLED, why);
+  }
+
+  #end(failure: QdfsError | undefined): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#failure = failure;
+    for (const cleanup of this.#cleanups) cleanup();
+    this.#onEnd();
+  }
+
+  #failureOf(ended: StatusObject): QdfsError {
+    const [path, address] = [this.#path, this.#address];
+    const code = String(ended.metadata.get(ERROR_KEY)[0]);
+    // The complete error is missing if it is very long, or if the server is older than 0.7.0.
+    const told = errorFromStatus(ended) ?? (isErrorCode(code) ? new QdfsError(code, ended.details, { path }) : undefined);
+    if (told !== undefined) {
+      const isClear = !this.#mayHaveChanged || isDefinite(told.code) || told.code === "OUTCOME_UNKNOWN";
+      return isClear ? told : this.#unfinished(told.code, told.message);
+    }
+    if (ended.code === status.UNIMPLEMENTED)
+      return new QdfsError("NOT_ALLOWED", `${address} does not offer the gRPC service Files`, { address });
+    return this.#unfinished("CLUSTER_UNREACHABLE", `the call to ${address} failed (${reasonOf(ended)})`);
+  }
+
+  /** The error for a call that has ended without a clear answer. */
+  #unfinished(code: ErrorCode, why: string): QdfsError {
+    const path = this.#path;
+    const details = { path, address: this.#address };
+    if (!this.#mayHaveChanged)
+      return new QdfsError(code, `${path}: ${why}${this.#isChange ? "; nothing was done" : ""}`, details);
+    const check = shellCommand`qdfs versions --grpc ${typedName(path)}`;
+    return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${path} was changed: ${why}. Check with "${check}"`, details);
+  }
+}
