@@ -2,6 +2,7 @@
  * What `put`, `get`, `cat`, `ls`, `rm` and `versions` need of a cluster. There are two implementations: `Client` talks to the
  * DataNodes directly, and the client of the gRPC service Files sends every request to one server.
  */
+import { assert } from "../core/base/errors.ts";
 import type { Kind } from "../core/wire/messages.ts";
 import type { Client } from "./client.ts";
 import type { NodeEntry } from "./files/node-copies.ts";
@@ -52,4 +53,10 @@ export interface FileListing extends AsyncIterable<NodeEntry> {
 /** Whether this is the direct client, which also knows the cluster map, the trash and the past. */
 export function isDirect(files: FileAccess): files is Client {
   return "map" in files;
+}
+
+/** The direct client, for work that commands refuse with --grpc before they connect. */
+export function asDirect(files: FileAccess): Client {
+  assert(isDirect(files), "only the direct client is asked for what Files cannot do");
+  return files;
 }

@@ -5,9 +5,12 @@
 
 import { Command, Option } from "clipanion";
 import type { Client, connect } from "../../client/connect.ts";
+import type { FileAccess } from "../../client/file-access.ts";
+import type { RuleWarning } from "../../client/types.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { codeOf, type ErrorCode, type Exit, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { codeOf, type ErrorCode, type Exit, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { quoted } from "../../core/base/shell.ts";
+import { oneLine } from "../../core/base/text.ts";
 import { parseAddresses, parseSeconds } from "../../core/base/units.ts";
 import { RETRY_MAX_MS } from "../../core/limits.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
@@ -34,6 +37,17 @@ const ABSENT_MS = 1_000;
 
 /** Overrides for a command that needs a client with unusual options. */
 export type ClientOptions = NonNullable<Parameters<typeof connect>[0]>;
+
+/** Files has no call for the state of the cluster, but a read of any path fails while the cluster waits for DataNodes. */
+async function isServing(files: FileAccess): Promise<boolean> {
+  try {
+    await files.head("/ready");
+    return true;
+  } catch (error) {
+    if (!isOperatingFailure(error)) throw error;
+    return codeOf(error) !== "CLUSTER_WAITING" && codeOf(error) !== "CLUSTER_UNREACHABLE";
+  }
+}
 
 export abstract class QdfsCommand extends Command<CommandContext> {
   readonly json = Option.Boolean("--json", false, { description: "print results as NDJSON, one object per line" });
@@ -77,6 +91,9 @@ export abstract class ClientCommand extends QdfsCommand {
     description: "DURATION wait up to this long for the cluster to become ready, as in 1m",
   });
 
+  /** Only the commands that the gRPC service Files can serve have this flag (`grpcFlag`). */
+  readonly grpc: boolean = false;
+
   /** True for commands that change something: after a timeout their outcome is unknown. */
   protected readonly mutates: boolean = false;
   /** True if the command changes the cluster's configuration rather than files. */
@@ -90,6 +107,7 @@ export abstract class ClientCommand extends QdfsCommand {
   #output: Output | undefined;
   /** The reasons for waiting that the user has been told. */
   readonly #explained = new Set<ErrorCode>();
+  readonly #warned = new Set<string>();
   /** Looks up addresses in each cluster that the command has used, by cluster ID. */
   readonly #legends = new Map<string, Output["legendOf"]>();
 
@@ -133,6 +151,7 @@ export abstract class ClientCommand extends QdfsCommand {
   async #requireSame(name: string, others: readonly string[], subject: string, hint: string): Promise<void> {
     const saved = addressesOf(name);
     if (saved === undefined || saved.some((address) => others.includes(address))) return;
+    if (this.grpc) throw new QdfsError("BAD_USAGE", `${subject}, and --grpc cannot check that it is ${name}`, { hint });
     const idAt = async (addresses: readonly string[]): Promise<string> => {
       const client = await this.connectServing(name, { addresses });
       await client.close();
@@ -237,8 +256,47 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** Connects, does the work and closes the client, all within --timeout. */
   async withClient<Result>(work: (client: Client) => Promise<Result>, cluster = this.cluster): Promise<Result> {
+    return await this.#withinTimeout(() => this.#connected(work, cluster));
+  }
+
+  /** Like withClient, but with --grpc the work goes through the service Files. */
+  async withFiles<Result>(work: (files: FileAccess) => Promise<Result>): Promise<Result> {
+    if (!this.grpc) return await this.withClient(work);
+    return await this.#withinTimeout(async () => {
+      const files = await this.#untilServing(() => this.connectFiles(), isServing);
+      try {
+        return await work(files);
+      } finally {
+        await files.close();
+      }
+    });
+  }
+
+  /** Connects to the service Files of one server. The caller closes the connection. @throws QdfsError CLUSTER_UNREACHABLE */
+  async connectFiles(): Promise<FileAccess> {
+    const { connectFiles } = await import("../../frontends/files-service/connect.ts");
+    const onWarning = (warning: RuleWarning): void => this.warnOfRule(warning);
+    return await connectFiles({ addresses: this.addresses(), timeoutMs: this.timeoutMs(), onWarning });
+  }
+
+  /** Takes the values of the flags that Files cannot serve, by name. @throws QdfsError BAD_USAGE: one is given with --grpc */
+  protected refuseWithGrpc(flags: Readonly<Record<string, unknown>>): void {
+    const [name] = Object.entries(flags).find(([, value]) => value !== undefined && value !== false) ?? [];
+    if (!this.grpc || name === undefined) return;
+    const hint = "leave out --grpc, on a machine that reaches the ports of all servers";
+    throw new QdfsError("BAD_USAGE", `${name} cannot be combined with --grpc`, { hint });
+  }
+
+  /** Reports a rule of a bucket that a change has passed. A warning that many files share is printed once. */
+  protected warnOfRule(warning: RuleWarning): void {
+    const key = `${warning.rule} ${warning.bucket}`;
+    if (!this.#warned.has(key)) this.#output?.warning(`warning: ${oneLine(warning.message)}`, warning);
+    this.#warned.add(key);
+  }
+
+  async #withinTimeout<Result>(work: () => Promise<Result>): Promise<Result> {
     const timeoutMs = this.timeoutMs();
-    const working = this.#connected(work, cluster);
+    const working = work();
     if (timeoutMs === undefined) return await working;
     const code = this.mutates ? "OUTCOME_UNKNOWN" : "DEADLINE";
     const usualHint = this.changesCluster ? "`qdfs status` shows whether it was done, and whether a SuperNode leads" : undefined;
@@ -297,12 +355,22 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** Connects, and with --wait tries again until the cluster serves. */
   protected async connectServing(cluster: string | undefined, own?: ClientOptions): Promise<Client> {
+    return await this.#untilServing(
+      () => this.connectClient(cluster, own),
+      (client) => client.map.partitions.length > 0,
+    );
+  }
+
+  async #untilServing<Files extends FileAccess>(
+    open: () => Promise<Files>,
+    serves: (files: Files) => boolean | Promise<boolean>,
+  ): Promise<Files> {
     const deadlineMs = performance.now() + this.#waitMs();
     for (;;) {
       const isLast = performance.now() >= deadlineMs;
       try {
-        const client = await this.connectClient(cluster, own);
-        if (isLast || client.map.partitions.length > 0) return client;
+        const client = await open();
+        if (isLast || (await serves(client))) return client;
         await client.close();
       } catch (error) {
         // The server on this machine may have started since the command has.

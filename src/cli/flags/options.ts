@@ -17,6 +17,12 @@ export function validateHost(host: string): void {
   throw new QdfsError("BAD_USAGE", `--host takes an address or a name, without a scheme or a port, not ${JSON.stringify(host)}`);
 }
 
+export function grpcFlag() {
+  return Option.Boolean("--grpc", false, {
+    description: "send everything over gRPC to one server, for example through a tunnel or a single published port",
+  });
+}
+
 export function watchFlag() {
   return Option.Boolean("-w,--watch", false, {
     description: "refresh the view until you press Ctrl-C; with --json, or without a terminal, print what changes",

@@ -2,6 +2,7 @@
 
 import type { Clocks } from "../../client/admin/examine.ts";
 import type { Client } from "../../client/connect.ts";
+import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
@@ -44,13 +45,13 @@ interface TrashCheck {
 }
 
 /** Call this before the first change. `what` is the object of "this command deletes". */
-export async function warnOfEmptying(client: Client, output: Output, deletion: Deletion, what: string): Promise<void> {
-  await warnWithRestore(
-    client,
-    output,
-    deletion,
-    `warning: this command ${deletion.dryRun ? "would delete" : "deletes"} ${what}`,
-  );
+export async function warnOfEmptying(client: FileAccess, output: Output, deletion: Deletion, what: string): Promise<void> {
+  const headline = `warning: this command ${deletion.dryRun ? "would delete" : "deletes"} ${what}`;
+  if (isDirect(client)) await warnWithRestore(client, output, deletion, headline);
+  else
+    output.warning(`${headline}\n  With --grpc, the settings of buckets cannot be read, so they may have no trash.`, {
+      emptied: ROOT,
+    });
 }
 
 /** Call this before the first change. Moving back is the better undo, because it needs no trash and leaves no copies. */
@@ -102,11 +103,15 @@ async function warnWithRestore(
 
 /** Call this after deleting the top-level directories that have these names. */
 export async function warnOfLeftovers(
-  client: Client,
+  client: FileAccess,
   output: Output,
   deletion: Deletion,
   names: readonly string[],
 ): Promise<void> {
+  if (!isDirect(client))
+    return output.notice(
+      "the settings of a bucket, such as public access, stay in force; --grpc cannot check whether there are any",
+    );
   for (const leftover of await leftoversAmong(client, await quietRuntime(), names, deletion.dryRun)) {
     const fix = leftoverRemedies(leftover, sameClusterFlags(deletion));
     const lines = [`warning: ${describeLeftover(leftover, deletion.dryRun)}`, ...fix];

@@ -1,6 +1,6 @@
 /** Symbolic links in a cluster. As with Unix, `get`, `cat` and `cp` without -r follow them. With -r, they stay links. */
 import { posix } from "node:path";
-import type { FoundFile } from "../../client/files/get.ts";
+import type { ReadableFile } from "../../client/file-access.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { Kind } from "../../core/wire/messages.ts";
@@ -14,7 +14,7 @@ const LINKS_MAX = 40;
  * @param get finds the file at a path
  * @throws QdfsError NOT_FOUND, BAD_USAGE (a loop of links), and what `get` throws
  */
-export async function followed(file: FoundFile, get: (path: Path) => Promise<FoundFile>): Promise<FoundFile> {
+export async function followed<File extends ReadableFile>(file: File, get: (path: Path) => Promise<File>): Promise<File> {
   let found = file;
   for (let links = 0; found.version.kind === Kind.LINK; links += 1) {
     if (links === LINKS_MAX) throw new QdfsError("BAD_USAGE", `${file.path}: too many symbolic links`, { path: file.path });

@@ -1,6 +1,6 @@
 /** Patterns such as `/photos/*.jpg`, which mean all files and directories that match. */
 
-import type { Client } from "../../client/connect.ts";
+import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { isExact, ROOT } from "../../core/base/path.ts";
@@ -37,7 +37,7 @@ export function typedItems<Item>(texts: readonly string[], parse: (text: string)
  * @param candidates what is in a directory, and with `isDeep` also below it; by default, all files and directories that exist
  */
 export async function expanded<Item extends TypedItem>(
-  client: Client,
+  client: FileAccess,
   items: readonly Item[],
   candidates: (directory: Path, isDeep: boolean, item: Item) => AsyncIterable<Candidate> = (directory, isDeep, item) =>
     existing(client, directory, isDeep, item),
@@ -76,12 +76,15 @@ export function candidatesOf(name: Path, top: Path): readonly Candidate[] {
 }
 
 /** Whether a path exists or is in the trash. The file's replicas are asked directly, because a listing can be incomplete. */
-async function isKnownName(client: Client, path: Path): Promise<boolean> {
-  if ((await ifFound(client.versions(path, { limit: 1 })))?.length) return true;
+async function isKnownName(client: FileAccess, path: Path): Promise<boolean> {
+  const hasVersions = async (name: Path) => Boolean((await ifFound(client.versions(name, { limit: 1 })))?.length);
+  if (await hasVersions(path)) return true;
+  // Files cannot list the trash, so it finds a deleted directory only if that had a marker.
+  if (!isDirect(client)) return await hasVersions(markerOf(path));
   return (await Array.fromAsync(client.trash(path, { limit: 1, withEmpty: true }))).length > 0;
 }
 
-async function* existing(client: Client, directory: Path, isDeep: boolean, item: TypedItem): AsyncIterable<Candidate> {
+async function* existing(client: FileAccess, directory: Path, isDeep: boolean, item: TypedItem): AsyncIterable<Candidate> {
   // A directory without a marker would only make a command for files fail. With **, a pattern reaches every depth by itself.
   const addsDirectories = item.endsWithSlash || !(item.filesOnly || item.path.includes("**"));
   for await (const { path, directory: isDirectory } of client.list(directory, { recursive: isDeep }))

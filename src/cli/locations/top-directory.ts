@@ -1,5 +1,6 @@
 /** Recognizes the commands that empty the top directory, as an unset variable in `/$BUCKET` makes them do. */
-import type { Client } from "../../client/connect.ts";
+
+import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
@@ -14,20 +15,20 @@ export type Paths = readonly { readonly path: Path }[];
  * expanded. It is no slip to name single files, or one bucket that happens to be the only one.
  */
 export async function sweptByPaths(
-  client: Client,
+  client: FileAccess,
   typed: Paths,
   targets: Paths,
   recursive: boolean,
 ): Promise<string | undefined> {
   const reach = await reachOf(client, typed, targets, recursive).catch(ignoreFailure);
   if (reach === undefined) return undefined;
-  if (client.grant?.prefixes.includes(ROOT) === false) return "every file under / that your token covers";
+  if (isDirect(client) && client.grant?.prefixes.includes(ROOT) === false) return "every file under / that your token covers";
   return reach === "everything" ? "every file under /, in all buckets" : "every file in all buckets";
 }
 
 /** With "buckets", only files that are directly in the top directory stay. */
 async function reachOf(
-  client: Client,
+  client: FileAccess,
   typed: Paths,
   targets: Paths,
   recursive: boolean,
@@ -66,7 +67,7 @@ function topNames(paths: Paths): ReadonlySet<string> {
  * the result is empty, so that a regular copy of a whole cluster gets no warning.
  */
 export async function sweptBySync(
-  client: Client,
+  client: FileAccess,
   ignored: IgnoreFilter,
   isInSource: (item: TreeItem) => Promise<boolean>,
 ): Promise<readonly TreeItem[]> {

@@ -1,6 +1,6 @@
 /** Files as people name them: with a version after `@`, and sometimes a directory by mistake. */
 
-import type { Client } from "../../client/connect.ts";
+import type { FileAccess } from "../../client/file-access.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -14,7 +14,7 @@ import type { Output } from "../output/output.ts";
  * @param instead what to do with a directory
  */
 export async function onFile<Result>(
-  client: Client,
+  client: FileAccess,
   path: Path,
   work: () => Promise<Result>,
   instead = `\`${shellCommand`qdfs ls ${typedName(path)}`}\` shows what is in it`,
@@ -30,7 +30,7 @@ export async function onFile<Result>(
 }
 
 /** Whether a path is a directory. Returns false if no SuperNode answers, because files can be read without one. */
-async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
+async function isKnownDirectory(client: FileAccess, path: Path): Promise<boolean> {
   return (await isDirectory(client, path).catch(ignoreFailure)) ?? false;
 }
 
@@ -42,7 +42,7 @@ export interface TypedFile {
 
 /** `PATH@3` is version 3 of PATH. If PATH has no such version, it means the file with that literal name. */
 export async function onVersion<Result>(
-  client: Client,
+  client: FileAccess,
   output: Output,
   { path, version }: TypedFile,
   work: (file: TypedFile) => Promise<Result>,
@@ -68,7 +68,7 @@ export async function onVersion<Result>(
 const LOOK_UP_MS = 1_000;
 
 /** Says how to reach a file that is called `PATH@3`. It does not take precedence, or anybody could override a pinned version. */
-async function warnOfHiddenFile(client: Client, output: Output, { path, version }: TypedFile): Promise<void> {
+async function warnOfHiddenFile(client: FileAccess, output: Output, { path, version }: TypedFile): Promise<void> {
   const literal = `${path}@${version}`;
   const kept = await client.versions(literal, { limit: 2, timeoutMs: LOOK_UP_MS }).catch(ignoreFailure);
   const newest = kept?.find(({ tombstone }) => !tombstone);
@@ -82,7 +82,7 @@ async function warnOfHiddenFile(client: Client, output: Output, { path, version 
 }
 
 /** Call this after deleting a file whose name other commands take for a version of another file. */
-export async function warnOfKeptVersion(client: Client, output: Output, deleted: Path): Promise<void> {
+export async function warnOfKeptVersion(client: FileAccess, output: Output, deleted: Path): Promise<void> {
   const { path, version } = parseVersionedPath(`exact:${deleted}`);
   if (version === 0) return;
   if (!(await client.head(path, { version, timeoutMs: LOOK_UP_MS }).catch(ignoreFailure))) return;

@@ -1,7 +1,6 @@
 /** Gets files that the user has named one by one: the work of `qdfs get` without -r. */
 
-import type { Client } from "../../client/connect.ts";
-import type { FoundFile } from "../../client/files/get.ts";
+import type { FileAccess, ReadableFile } from "../../client/file-access.ts";
 import type { GetOptions, GetResult } from "../../client/types.ts";
 import type { Exit } from "../../core/base/errors.ts";
 import { baseName, typedName } from "../../core/base/path.ts";
@@ -36,11 +35,11 @@ export interface SingleFilesOptions extends GetOptions {
 }
 
 export class SingleFiles {
-  readonly #client: Client;
+  readonly #client: FileAccess;
   readonly #output: Output;
   readonly #options: SingleFilesOptions;
 
-  constructor(client: Client, output: Output, options: SingleFilesOptions) {
+  constructor(client: FileAccess, output: Output, options: SingleFilesOptions) {
     this.#client = client;
     this.#output = output;
     this.#options = options;
@@ -84,7 +83,7 @@ export class SingleFiles {
     }
   }
 
-  async #write(target: string, result: FoundFile, progress: Progress): Promise<void> {
+  async #write(target: string, result: ReadableFile, progress: Progress): Promise<void> {
     const isWhole = this.#options.range === undefined;
     const large = largeFile(result, this.#options);
     if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
@@ -96,9 +95,9 @@ export class SingleFiles {
   }
 
   /** Follows symbolic links. `name`: the one that was asked for */
-  async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: FoundFile }> {
+  async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: ReadableFile }> {
     const { moment, range, instead, keepsExisting: _, ...options } = this.#options;
-    const find = async (typed: TypedFile): Promise<FoundFile> => {
+    const find = async (typed: TypedFile): Promise<ReadableFile> => {
       const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });
       return moment
         ? await get(await moment.file(typed, instead))

@@ -25,7 +25,7 @@ export const TRASH_COLUMNS: readonly Column<ListEntry>[] = [
   { title: "path", cell: ({ path }) => typedName(path) },
 ];
 
-export const VERSION_COLUMNS: readonly Column<Version>[] = [
+export const VERSION_COLUMNS: readonly Column<Pick<Version, "version" | "tombstone" | "sizeBytes" | "writtenAtMs" | "by">>[] = [
   { title: "version", cell: ({ version }) => `@${version}`, right: true },
   { title: "size", cell: ({ tombstone, sizeBytes }) => (tombstone ? "deleted" : formatSize(sizeBytes)), right: true },
   // Without its milliseconds, this time would make `--at` find the version before.

@@ -69,7 +69,7 @@ export async function writeLocalFile(
 /** If the cluster does not know the mode of a file, it gets the mode of the file it replaces. So a private file stays private. */
 function modeFor(attributes: LocalAttributes | undefined, replaced: Stats | undefined): number {
   if (attributes !== undefined && attributes.mode !== 0) return attributes.mode;
-  return replaced?.isFile() ? replaced.mode & PERMISSION_BITS || NO_PERMISSIONS : 0;
+  return replaced?.isFile() ? replaced.mode & PERMISSION_BITS || NO_PERMISSIONS : defaultMode;
 }
 
 /** The unfinished file is readable only by those who may read the finished one. We must be able to write it in any case. */
@@ -120,7 +120,7 @@ function fillSmallFile(temporary: string, bytes: Uint8Array, { mode, modifiedAt 
   const fd = openSync(temporary, "wx", mode);
   try {
     for (let written = 0; written < bytes.length; ) written += writeSync(fd, bytes, written);
-    if (mode !== undefined && (mode & UMASK) !== 0) fchmodSync(fd, mode);
+    if (mode !== undefined && (mode & umask) !== 0) fchmodSync(fd, mode);
     if (modifiedAt !== undefined) futimesSync(fd, modifiedAt, modifiedAt);
   } finally {
     closeSync(fd);
@@ -128,7 +128,16 @@ function fillSmallFile(temporary: string, bytes: Uint8Array, { mode, modifiedAt 
 }
 
 /** The mode bits that new files of this process do not get. */
-const UMASK = process.umask();
+let umask = process.umask();
+/** The mode of a new file whose own mode is unknown. With 0, the umask decides. */
+let defaultMode = 0;
+
+/** From now on, only their owner can read the new files and directories whose modes are unknown. */
+export function makeNewFilesPrivate(): void {
+  umask |= 0o077;
+  process.umask(umask);
+  defaultMode = 0o600; // the umask has no effect in a directory with a default ACL
+}
 
 /** For files inside a tree. A symbolic link is replaced, not followed. */
 function checkReplaceable(file: string, kind: Stats | undefined): void {

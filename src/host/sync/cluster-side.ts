@@ -1,4 +1,4 @@
-import type { Client } from "../../client/connect.ts";
+import { asDirect, type FileAccess, isDirect } from "../../client/file-access.ts";
 import { missingThen } from "../../client/files/past.ts";
 import { notArrived } from "../../client/files/preconditions.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
@@ -43,16 +43,17 @@ export interface ClusterSideOptions {
   readonly refusesFile?: boolean;
 }
 
+const NO_LINKS = "this server is too old to store a symbolic link over gRPC; upgrade it, or use --follow";
 const FOR_FILES = "`qdfs get`, `put` and `cp` copy single files";
 
-/** A directory in a cluster. */
+/** A directory in a cluster. Reading the past, and changing files in place as `sync` does, need the direct client. */
 export class ClusterSide implements TreeSide {
   readonly isLocal = false;
   readonly irregular = "";
   readonly occupied = new Set<string>();
   /** What `items` may have missed. */
   #incomplete = "";
-  readonly #client: Client;
+  readonly #client: FileAccess;
   readonly #root: Path;
   readonly #options: ClusterSideOptions;
   readonly #lookups: OrderedLookups;
@@ -61,7 +62,7 @@ export class ClusterSide implements TreeSide {
   /** True if the record of left-out objects could not be read, so that `find` must check each file that is not listed. */
   #mayHaveLeftOut = false;
 
-  constructor(client: Client, root: Path, options: ClusterSideOptions = {}) {
+  constructor(client: FileAccess, root: Path, options: ClusterSideOptions = {}) {
     this.#client = client;
     this.#root = root;
     this.#options = options;
@@ -78,7 +79,7 @@ export class ClusterSide implements TreeSide {
 
   async exists(): Promise<boolean> {
     // `isDirectory` accepts a stale listing, and so may find a directory that was just removed.
-    return this.#root === ROOT || (await this.#client.names(markerOf(this.#root), { limit: 1 })).entries.length > 0;
+    return this.#root === ROOT || (await asDirect(this.#client).names(markerOf(this.#root), { limit: 1 })).entries.length > 0;
   }
 
   items(failed: OnFailure): AsyncIterable<TreeItem> {
@@ -88,7 +89,7 @@ export class ClusterSide implements TreeSide {
   }
 
   async reportLeftOut(failed: OnFailure): Promise<void> {
-    if (!hasFeature(this.#client.map, "leftOutObjects")) return;
+    if (!isDirect(this.#client) || !hasFeature(this.#client.map, "leftOutObjects")) return;
     try {
       await findLeftOut(this.#client, this.#root, (path) => {
         if (this.#options.ignored?.({ name: nameBelow(this.#root, path), kind: "file" }) !== true) failed(path, notArrived(path));
@@ -101,7 +102,7 @@ export class ClusterSide implements TreeSide {
   }
 
   async *#past(top: TreeItem, moment: PastTime, failed: OnFailure): AsyncIterable<TreeItem> {
-    const listing = this.#client.past(this.#root, moment.atMs);
+    const listing = asDirect(this.#client).past(this.#root, moment.atMs);
     let isEmpty = true;
     for await (const { path, past, isDropped, isUncertain } of listing) {
       if (isDropped && (await moment.mayLackVersion(path))) failed(path, missingThen(path, true));
@@ -155,7 +156,7 @@ export class ClusterSide implements TreeSide {
     if (!this.#isUnlisted) {
       try {
         const entry = await this.#lookups.find(register);
-        if (entry === undefined && this.#mayHaveLeftOut && (await this.#client.leftOut.read(register)) !== undefined)
+        if (entry === undefined && this.#mayHaveLeftOut && (await asDirect(this.#client).leftOut.read(register)) !== undefined)
           throw notArrived(register);
         return entry && this.#itemOf(entry);
       } catch (error) {
@@ -206,6 +207,7 @@ export class ClusterSide implements TreeSide {
 
   async write({ name, kind }: TreeItem, { attributes, properties, content }: ReadItem): Promise<object | undefined> {
     const path = this.locationOf(name);
+    if (kind === "link" && this.#client.lacksAttributes) throw new QdfsError("WRONG_STATE", NO_LINKS, { path });
     const copied = properties && carried(properties);
     const options = {
       ...this.#options.put,
@@ -214,14 +216,15 @@ export class ClusterSide implements TreeSide {
       by: author(),
     };
     if (kind !== "directory") return putRow(await this.#client.put(path, content, { ...options, kind }));
-    if (path !== ROOT && attributes !== undefined) await this.#client.makeDirectory(path, { ...options, ifAbsent: false });
+    if (path !== ROOT && attributes !== undefined)
+      await this.#client.put(markerOf(path), new Uint8Array(), { ...options, ifAbsent: false });
     return undefined;
   }
 
   async touch({ location, version = 0 }: TreeItem, { modifiedAtMs, modifiedNs, mode }: FileAttributes): Promise<void> {
     const [found] = await this.#client.versions(location, { below: version + 1, limit: 1 });
     const operationId = found?.version === version ? found.operation.random : "";
-    await this.#client.touch(location, { version, random: operationId }, { modifiedAtMs, modifiedNs, mode });
+    await asDirect(this.#client).touch(location, { version, random: operationId }, { modifiedAtMs, modifiedNs, mode });
   }
 
   async properties({ location, version = 0 }: TreeItem): Promise<Properties | undefined> {
@@ -229,14 +232,14 @@ export class ClusterSide implements TreeSide {
   }
 
   async setProperties({ location, kind, version = 0 }: TreeItem, properties: Properties): Promise<void> {
-    const { version: found } = await this.#client.stat(location, { version });
+    const { version: found } = await asDirect(this.#client).stat(location, { version });
     const [id, by] = [{ version, random: found.operation.random }, author()];
     if (updateFor(properties, found) === "new version") {
       // A copy onto itself shares its chunks, so no content is sent again.
       const { modifiedAtMs, modifiedNs, mode, owner } = found;
       const attributes = { ...carried(properties), kind, modifiedAtMs, modifiedNs, mode, owner };
-      await this.#client.copy(location, location, { version, ifVersion: id, attributes, by });
-    } else await this.#client.amend(location, id, headerChanges(properties), { by });
+      await asDirect(this.#client).copy(location, location, { version, ifVersion: id, attributes, by });
+    } else await asDirect(this.#client).amend(location, id, headerChanges(properties), { by });
   }
 
   async remove({ name, location, kind, version }: TreeItem): Promise<boolean> {

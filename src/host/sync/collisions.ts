@@ -3,7 +3,7 @@
  * pair if they can see it coming.
  */
 
-import type { Client } from "../../client/connect.ts";
+import type { FileAccess } from "../../client/file-access.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { directoriesAbove, isMarker } from "../../core/base/register-name.ts";
@@ -16,14 +16,14 @@ export function collision(path: Path, what: "a file" | "a directory", hint?: str
 }
 
 /** The topmost file that has the name of a directory above `path`. */
-export async function fileAbove(client: Client, path: Path): Promise<Path | undefined> {
+export async function fileAbove(client: FileAccess, path: Path): Promise<Path | undefined> {
   const above = directoriesAbove(path).filter((directory) => !isMarker(directory)); // no file's name ends with "/"
   const files = await Promise.all(above.map((directory) => looksLikeFile(client, directory)));
   return above[files.indexOf(true)];
 }
 
 /** @throws QdfsError ALREADY_EXISTS if `path` would be below a file */
-export async function refuseBelowFile(client: Client, path: Path): Promise<void> {
+export async function refuseBelowFile(client: FileAccess, path: Path): Promise<void> {
   const file = await fileAbove(client, path);
   if (file !== undefined) throw collision(file, "a file");
 }
@@ -32,12 +32,12 @@ export async function refuseBelowFile(client: Client, path: Path): Promise<void>
  * @param isNoDirectory `path` is already known not to be a directory
  * @throws QdfsError ALREADY_EXISTS if a file at `path` would have the name of a directory, or be below a file
  */
-export async function refuseCollision(client: Client, output: Reporter, path: Path, isNoDirectory = false): Promise<void> {
+export async function refuseCollision(client: FileAccess, output: Reporter, path: Path, isNoDirectory = false): Promise<void> {
   if (!isNoDirectory && (await looksLikeDirectory(client, output, path))) throw collision(path, "a directory");
   await refuseBelowFile(client, path);
 }
 
 /** Whether a file exists. Returns false if no replica answers, because that must not block a put to another path. */
-export async function looksLikeFile(client: Client, path: Path): Promise<boolean> {
+export async function looksLikeFile(client: FileAccess, path: Path): Promise<boolean> {
   return (await exists(client, path).catch(ignoreFailure)) ?? false;
 }

@@ -1,6 +1,6 @@
 /** What is at a path of the cluster: questions that commands ask in addition to their actual operation. */
 
-import type { Client } from "../../client/connect.ts";
+import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import { codeOf, type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
@@ -23,7 +23,7 @@ const UNKNOWN: readonly ErrorCode[] = [
 ];
 
 /** As isDirectory. False, with a notice, if that cannot be found out now: files must remain writable while servers are down. */
-export async function looksLikeDirectory(client: Client, output: Reporter, path: Path): Promise<boolean> {
+export async function looksLikeDirectory(client: FileAccess, output: Reporter, path: Path): Promise<boolean> {
   try {
     return await isDirectory(client, path);
   } catch (error) {
@@ -35,19 +35,24 @@ export async function looksLikeDirectory(client: Client, output: Reporter, path:
 }
 
 /** True if something is below the path, or its marker exists. @throws what listing throws */
-export async function isDirectory(client: Client, path: Path): Promise<boolean> {
+export async function isDirectory(client: FileAccess, path: Path): Promise<boolean> {
   if (path === ROOT) return true;
   // A SuperNode that is alive answers this question at once. Only then is it worth waiting for a complete listing, which shows
   // directories that were created just now.
   for await (const entry of client.list(path, { eventual: true, reachMs: PROBE_MS, limit: 1 }))
     if (entry.path !== path) return true;
   const marker = markerOf(path);
+  if (!isDirect(client)) return (await hasEntriesBelow(client, path)) || (await client.head(marker)) !== undefined;
   const { entries, incomplete } = await client.names(marker, { limit: 1 }); // the marker is among them
   return entries.length > 0 || (incomplete !== "" && (await exists(client, marker)));
 }
 
+async function hasEntriesBelow(client: FileAccess, directory: Path): Promise<boolean> {
+  return (await Array.fromAsync(client.list(directory, { limit: 1 }))).some(({ path }) => path !== directory);
+}
+
 /** For commands that found nothing below a directory. @throws QdfsError NOT_FOUND: there is no such directory */
-export async function refuseMissing(client: Client, path: Path): Promise<void> {
+export async function refuseMissing(client: FileAccess, path: Path): Promise<void> {
   if (await isDirectory(client, path)) return;
   const failure = await exists(client, path).catch((error: unknown) => error);
   if (codeOf(failure) === "WRONG_STATE") throw failure; // a move from MinIO has left this object out
@@ -58,6 +63,6 @@ export async function refuseMissing(client: Client, path: Path): Promise<void> {
  * Whether a file or marker exists. One replica that has it is enough, so replicas that are down cause no delay.
  * @throws QdfsError QUORUM_UNAVAILABLE: no replica answers
  */
-export async function exists(client: Client, name: Path): Promise<boolean> {
+export async function exists(client: FileAccess, name: Path): Promise<boolean> {
   return (await ifFound(client.get(name, { consistency: "eventual", timeoutMs: 2 * PROBE_MS }))) !== undefined;
 }

@@ -3,7 +3,7 @@
  * request for each name.
  */
 
-import type { Client } from "../../client/connect.ts";
+import type { FileAccess } from "../../client/file-access.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
@@ -14,7 +14,7 @@ import { fileAbove } from "./collisions.ts";
 export class OrderedLookups {
   /** What the listing may have missed so far; empty: nothing. */
   incomplete = "";
-  readonly #client: Client;
+  readonly #client: FileAccess;
   readonly #root: Path;
   readonly #findsCollisions: boolean;
   /** The name that was last asked for. */
@@ -27,7 +27,7 @@ export class OrderedLookups {
   #passed: readonly Path[] = [];
 
   /** @param findsCollisions whether `collision` is used, which costs some requests */
-  constructor(client: Client, root: Path, findsCollisions: boolean) {
+  constructor(client: FileAccess, root: Path, findsCollisions: boolean) {
     this.#client = client;
     this.#root = root;
     this.#findsCollisions = findsCollisions;

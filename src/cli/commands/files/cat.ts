@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import type { Exit } from "../../../core/base/errors.ts";
 import { parseVersionedPath } from "../../../core/base/path.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { consistencyFlag, parseConsistency } from "../../flags/options.ts";
+import { consistencyFlag, grpcFlag, parseConsistency } from "../../flags/options.ts";
 import { followed } from "../../locations/links.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
@@ -23,12 +23,13 @@ export class CatCommand extends ClientCommand {
   });
 
   readonly consistency = consistencyFlag();
+  override readonly grpc = grpcFlag();
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   override async run(output: Output): Promise<Exit> {
     const wanted = typedItems(this.files, parseVersionedPath, { filesOnly: true });
     const consistency = parseConsistency(this.consistency);
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       return await forEachItem(output, await expanded(client, wanted), async (file) => {
         const get = (one: TypedFile) =>
           onVersion(client, output, one, ({ path, version }) => client.get(path, { version, consistency }));

@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import type { Client } from "../../../client/connect.ts";
+import type { FileAccess } from "../../../client/file-access.ts";
 import type { GetOptions } from "../../../client/types.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
@@ -9,13 +9,14 @@ import { foldName, TakenNames } from "../../../host/local/aliases.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { refuseExisting } from "../../../host/local/existing-file.ts";
 import { isLocalDirectory } from "../../../host/local/local-source.ts";
+import { makeNewFilesPrivate } from "../../../host/local/local-target.ts";
 import { locationBelow } from "../../../host/local/local-tree.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
-import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
+import { consistencyFlag, grpcFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
 import { keepingMode } from "../../locations/get-target.ts";
 import type { Moment } from "../../locations/moment.ts";
 import { openMoment } from "../../locations/open-moment.ts";
@@ -26,6 +27,8 @@ import type { Output } from "../../output/output.ts";
 import { SingleFiles } from "../../transfers/single-files.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
 
+const UNKNOWN_MODES =
+  "warning: this server is too old to tell permission bits over gRPC, so new files get 0600, and replaced files keep theirs";
 const FOR_DIRECTORIES = "use -r to get everything below it";
 
 export class GetCommand extends ClientCommand {
@@ -73,6 +76,7 @@ export class GetCommand extends ClientCommand {
     description:
       "ACTION with -r, what to do with a file if a directory has the same name: skip (default), or rename to NAME.file",
   });
+  override readonly grpc = grpcFlag();
   readonly locations = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   private get hasTarget(): boolean {
@@ -106,18 +110,24 @@ export class GetCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", `${this.local} is not a directory: for several files, write a / at its end`);
     };
     requireInto(this.files.length);
+    this.refuseWithGrpc({ "--at": this.at });
     checkMoment(this.at);
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       const moment = await openMoment(client, output, this.at);
       const files = await expanded(client, wanted, moment && ((directory) => moment.names(directory)));
       requireInto(files.length);
       if (!this.hasTarget) this.#checkDefaultTargets(output, files);
+      const isPrinted = !this.recursive && (this.local === "-" || isStandardOutput(this.local));
+      if (client.lacksAttributes && !isPrinted) {
+        makeNewFilesPrivate();
+        output.warning(UNKNOWN_MODES, { notCarried: ["mode"] });
+      }
       if (this.recursive) {
         return await this.#getTrees(client, output, files, { get: options, moment });
       }
       const { keepsExisting } = this;
       const single = new SingleFiles(client, output, { ...options, moment, keepsExisting, instead: FOR_DIRECTORIES });
-      return this.local === "-" || isStandardOutput(this.local)
+      return isPrinted
         ? await forEachItem(output, files, (file) => single.print(file))
         : await single.save(files, this.local, isInto);
     });
@@ -134,7 +144,7 @@ export class GetCommand extends ClientCommand {
 
   /** Directories of the same name are merged. */
   async #getTrees(
-    client: Client,
+    client: FileAccess,
     output: Output,
     trees: readonly { readonly path: Path }[],
     options: ClusterSideOptions & { readonly moment: Moment | undefined },

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import type { CopyState, NodeCopies, NodeEntry } from "../../../client/files/node-copies.ts";
+import { asDirect, type FileAccess } from "../../../client/file-access.ts";
+import type { CopyState, NodeEntry } from "../../../client/files/node-copies.ts";
 import { missingThen } from "../../../client/files/past.ts";
 import type { ListOptions, WatchEvent } from "../../../client/types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
@@ -16,7 +17,8 @@ import type { ListEntry } from "../../../core/wire/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
-import { habitualFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
+import { grpcFlag, habitualFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
+import { type Copies, copiesOn } from "../../locations/listed-copies.ts";
 import type { Moment } from "../../locations/moment.ts";
 import { openMoment } from "../../locations/open-moment.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
@@ -85,6 +87,7 @@ export class LsCommand extends ClientCommand {
   });
   readonly at = atFlag("the directory");
   readonly watch = watchFlag();
+  override readonly grpc = grpcFlag();
   readonly prefixes = Option.Rest({ name: "DIR" });
 
   override async run(output: Output): Promise<Exit> {
@@ -92,24 +95,25 @@ export class LsCommand extends ClientCommand {
     if (this.prefixes.some((text) => CURRENT_DIRECTORY.test(text)))
       output.notice(". stands for /, the top directory of the cluster");
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
+    this.refuseWithGrpc({ "--at": this.at, "--watch": this.watch });
     checkMoment(this.at);
     const options = this.#listOptions();
     if (this.at !== undefined && this.node !== undefined)
       throw new QdfsError("BAD_USAGE", "--node shows what a DataNode holds now, so it cannot be combined with --at");
     if (this.watch && (this.at ?? this.node) !== undefined)
       throw new QdfsError("BAD_USAGE", "--watch shows files as they change, so it cannot be combined with --at or --node");
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       if (this.watch) {
         const [only, ...others] = await expanded(client, wanted);
         if (only === undefined || others.length > 0) throw new QdfsError("BAD_USAGE", "--watch takes one directory");
-        await this.#watch(client, output, only.path, options);
+        await this.#watch(asDirect(client), output, only.path, options);
         return Exit.DONE;
       }
       const moment = await openMoment(client, output, this.at);
       const found = await expanded(client, wanted, moment && ((directory) => moment.names(directory)));
       return await forEachItem(output, found, async ({ path }) => {
         if (moment === undefined) await this.#list(client, output, path, options);
-        else await moment.reading(path, () => this.#listPast(client, output, path, moment, options));
+        else await moment.reading(path, () => this.#listPast(asDirect(client), output, path, moment, options));
       });
     });
   }
@@ -124,17 +128,18 @@ export class LsCommand extends ClientCommand {
     };
   }
 
-  async #list(client: Client, output: Output, prefix: Path, options: ListOptions): Promise<void> {
+  async #list(client: FileAccess, output: Output, prefix: Path, options: ListOptions): Promise<void> {
     const { listing, entries } = this.#listing(client, prefix, options);
-    const copies = this.node === undefined ? undefined : client.copiesOn(this.node, entries);
+    const copies = this.node === undefined ? undefined : copiesOn(client, this.node, listing, entries);
     const listed = await this.#print(output, copies ?? entries);
     if (copies !== undefined) await this.#sayUnconfirmed(output, copies, listed);
     sayIncomplete(output, listing);
-    if (options.eventual) output.notice(`this listing may be ${formatDuration(listing.ageMs)} old`);
+    if (options.eventual)
+      output.notice(`this listing may be ${listing.ageMs === undefined ? "outdated" : `${formatDuration(listing.ageMs)} old`}`);
     if (listed === 0 && options.after === undefined) await refuseMissing(client, prefix);
   }
 
-  async #sayUnconfirmed(output: Output, { node, counts, cause }: NodeCopies, listed: number): Promise<void> {
+  async #sayUnconfirmed(output: Output, { node, counts, cause }: Copies, listed: number): Promise<void> {
     const files = counts.current + counts.behind + counts.absent + counts.unknown;
     if (listed > files && !this.recursive && !output.options.json)
       output.notice(`${node} should hold files in these directories; add -r to check that it does`);
@@ -148,7 +153,7 @@ export class LsCommand extends ClientCommand {
     });
   }
 
-  #listing(client: Client, prefix: Path, options: ListOptions) {
+  #listing(client: FileAccess, prefix: Path, options: ListOptions) {
     if (!this.newestFirst) {
       const listing = client.list(prefix, options);
       return { listing, entries: listing };

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import { Command, Option } from "clipanion";
-import type { Client } from "../../../client/connect.ts";
+import type { FileAccess } from "../../../client/file-access.ts";
 import type { PutOptions, PutResult } from "../../../client/types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { ROOT, typedName } from "../../../core/base/path.ts";
@@ -16,7 +16,7 @@ import { refuseCollision } from "../../../host/sync/collisions.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import { putRow } from "../../../host/sync/transfer-rows.ts";
 import { WriteCommand } from "../../base/write-command.ts";
-import { habitualFlag } from "../../flags/options.ts";
+import { grpcFlag, habitualFlag } from "../../flags/options.ts";
 import { parseVersionCondition } from "../../flags/version-condition.ts";
 import { defaultTarget, refuseExpandedPattern } from "../../locations/put-target.ts";
 import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../../locations/targets.ts";
@@ -48,7 +48,7 @@ export class PutCommand extends WriteCommand {
 
       For a large file, only those chunks are uploaded that differ from the chunk at the same offset in the current version. So
       appending is cheap, but an insertion sends everything after it. If the put of a file of 64 MiB or more is interrupted, the
-      same command resumes where it stopped.
+      same command resumes where it stopped. With --grpc, the whole file is sent each time.
     `,
     examples: [
       ["A file, as /report.pdf", "$0 put report.pdf"],
@@ -83,6 +83,7 @@ export class PutCommand extends WriteCommand {
     description: "TYPE content type, as in text/plain; stored with the version",
   });
   readonly meta = Option.Array("--meta", { description: "K=V metadata stored with the version; may be repeated" });
+  override readonly grpc = grpcFlag();
   readonly locations = Option.Rest({ name: "FILE|DIR|-", required: 1 });
 
   protected override readonly mutates = true;
@@ -92,13 +93,13 @@ export class PutCommand extends WriteCommand {
     const options = this.#putOptions();
     const [only = ""] = this.sources;
     if (this.sources.length > 1 || (this.recursive && (await isLocalDirectory(only))))
-      return await this.withClient((client) => this.#putTree(client, output, typed, options));
+      return await this.withFiles((client) => this.#putTree(client, output, typed, options));
     if (only !== "-") {
       await withLocalFile(only, async () => {}); // reports a problem with the file even without a cluster
-      return await this.withClient((client) => this.#putFile(client, output, only, typed, options));
+      return await this.withFiles((client) => this.#putFile(client, output, only, typed, options));
     }
     if (typed.directory) throw new QdfsError("BAD_USAGE", "standard input has no name: PATH must be a file, not a directory");
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       if (!this.force) await refuseCollision(client, output, typed.path);
       this.#print(output, await client.put(typed.path, standardInput(), options));
       return Exit.DONE;
@@ -143,13 +144,14 @@ export class PutCommand extends WriteCommand {
     };
   }
 
-  async #putFile(client: Client, output: Output, source: string, target: Target, options: PutOptions): Promise<Exit> {
+  async #putFile(client: FileAccess, output: Output, source: string, target: Target, options: PutOptions): Promise<Exit> {
     return await withLocalFile(source, async (local, content) => {
       const path = await resolveTarget(client, output, target, storedName(basename(source)));
       if (!this.force) await refuseCollision(client, output, path, path === target.path);
+      warnOfLostModes(client, output);
       const progress = startProgress(output, path, "bytes", local.sizeBytes);
       const attributes = uploadOptions(local);
-      adviseIfInterrupted(attributes.resumeKey && RUN_AGAIN);
+      if (!this.grpc) adviseIfInterrupted(attributes.resumeKey && RUN_AGAIN);
       try {
         this.#print(output, await client.put(path, progress.through(content), { ...options, ...attributes }));
         return Exit.DONE;
@@ -161,7 +163,7 @@ export class PutCommand extends WriteCommand {
   }
 
   /** Stores the contents of a directory, or everything that was named, under its own name. */
-  async #putTree(client: Client, output: Output, typed: Target, put: PutOptions): Promise<Exit> {
+  async #putTree(client: FileAccess, output: Output, typed: Target, put: PutOptions): Promise<Exit> {
     const { sources: locations, recursive, follow } = this;
     const [only = ""] = locations;
     const target = locations.length > 1 ? await resolveDirectory(client, output, typed) : typed;
@@ -172,6 +174,7 @@ export class PutCommand extends WriteCommand {
       const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
       return copyTree({ source, target: side }, output, { always }, report);
     };
+    warnOfLostModes(client, output);
     if (keepsNames) return await uploadNamed({ locations, recursive, follow }, upload);
     return (await upload(new LocalSide(only, { follow }))).finish();
   }
@@ -184,6 +187,11 @@ export class PutCommand extends WriteCommand {
     );
     output.explain(`coordinated by ${node}`);
   }
+}
+
+function warnOfLostModes({ lacksAttributes }: FileAccess, output: Output): void {
+  if (lacksAttributes)
+    output.warning("warning: this server is too old to store permission bits over gRPC", { notCarried: ["mode"] });
 }
 
 /** Parses --ack. The client later checks the value against the cluster's N, which is never above REPLICAS_MAX. */

@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { asDirect, type FileAccess, isDirect } from "../../../client/file-access.ts";
 import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
@@ -12,9 +13,10 @@ import { bucketOf } from "../../../frontends/buckets/bucket-name.ts";
 import { author } from "../../../host/local/author.ts";
 import { windowsOf } from "../../administration/windows.ts";
 import { WriteCommand } from "../../base/write-command.ts";
+import { grpcFlag } from "../../flags/options.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
-import { sweptByPaths } from "../../locations/top-directory.ts";
+import { type Paths, sweptByPaths } from "../../locations/top-directory.ts";
 import { onFile, warnOfKeptVersion } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
@@ -51,6 +53,7 @@ export class RmCommand extends WriteCommand {
     description: "V delete only if the current version is V (or V#OPERATION, as stat shows it)",
   });
   readonly discard = Option.String("--discard", { description: "V permanently delete version V only" });
+  override readonly grpc = grpcFlag();
   readonly files = Option.Rest({ name: "PATH", required: 1 });
 
   protected override readonly mutates = true;
@@ -58,6 +61,7 @@ export class RmCommand extends WriteCommand {
   override async run(output: Output): Promise<Exit> {
     if (this.recursive && this.ifVersion !== undefined)
       throw new QdfsError("BAD_USAGE", "-r cannot be combined with --if-version");
+    this.refuseWithGrpc({ "--discard": this.discard });
     const ifVersion = parseVersionCondition(this.ifVersion);
     const discarded = parseVersionCondition(this.discard, "--discard");
     if (discarded !== undefined && (this.recursive || ifVersion !== undefined || this.files.length > 1))
@@ -65,8 +69,9 @@ export class RmCommand extends WriteCommand {
     // The root is written as "/" only, so that an empty variable in a script does not delete everything.
     const parse = (text: string) => ({ path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text) });
     const wanted = typedItems(this.files, parse, { filesOnly: !this.recursive });
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
+      if (this.grpc && this.recursive) refuseDoubtfulPatterns(wanted, targets);
       const swept = await sweptByPaths(client, wanted, targets, this.recursive);
       if (swept !== undefined)
         await (await import("../../locations/deletion-warnings.ts")).warnOfEmptying(client, output, this, swept);
@@ -74,14 +79,14 @@ export class RmCommand extends WriteCommand {
         const removeOne = () =>
           discarded === undefined
             ? this.#removeFile(client, output, path, ifVersion)
-            : this.#removeVersion(client, output, path, discarded);
+            : this.#removeVersion(asDirect(client), output, path, discarded);
         const removing = this.recursive ? this.#removeTree(client, output, path) : removeOne();
         await (this.force ? ifFound(removing) : removing);
       });
     });
   }
 
-  async #removeFile(client: Client, output: Output, path: Path, ifVersion: VersionCondition | undefined): Promise<void> {
+  async #removeFile(client: FileAccess, output: Output, path: Path, ifVersion: VersionCondition | undefined): Promise<void> {
     const remove = (): Promise<{ readonly version: number }> =>
       this.dryRun ? removable(client, path, ifVersion) : client.remove(path, { ifVersion, by: author() });
     const { version } = await onFile(client, path, remove, "use -r to delete it with everything below");
@@ -101,7 +106,7 @@ export class RmCommand extends WriteCommand {
     output.row({ path, version }, `${typedName(path)}@${version} permanently deleted`);
   }
 
-  async #removeTree(client: Client, output: Output, directory: Path): Promise<void> {
+  async #removeTree(client: FileAccess, output: Output, directory: Path): Promise<void> {
     const report = new BatchReport(output);
     const by = author();
     const struck = this.dryRun ? 0 : await strikeLeftOut(client, directory);
@@ -137,9 +142,24 @@ export class RmCommand extends WriteCommand {
   }
 }
 
+/**
+ * Files cannot list the trash, so a repeated `rm -r '/app/[id]'` could take the name for a pattern, and delete /app/i. Patterns
+ * with nothing but stars are allowed, because they are common, and directories with such names are not.
+ */
+function refuseDoubtfulPatterns(typed: Paths, targets: Paths): void {
+  const doubtful = typed.find(({ path }) => /[?[{\\]/.test(path) && !targets.some((target) => target.path === path));
+  if (doubtful === undefined) return;
+  const { path } = doubtful;
+  const hint = "name each directory, or use * as the only wildcard";
+  throw new QdfsError("BAD_USAGE", `--grpc cannot check whether ${typedName(path)} is a pattern or a deleted directory`, {
+    path,
+    hint,
+  });
+}
+
 /** No listing shows the objects that a move has left out. A token for a part of a bucket cannot read their record either. */
-async function strikeLeftOut(client: Client, directory: Path): Promise<number> {
-  if (!hasFeature(await client.refreshMap(), "leftOutObjects")) return 0;
+async function strikeLeftOut(client: FileAccess, directory: Path): Promise<number> {
+  if (!isDirect(client) || !hasFeature(await client.refreshMap(), "leftOutObjects")) return 0;
   const [{ Buckets }, { realRuntime }] = await Promise.all([
     import("../../../frontends/buckets/buckets.ts"),
     import("../../../adapters/runtime/runtime.ts"),
@@ -153,12 +173,12 @@ async function strikeLeftOut(client: Client, directory: Path): Promise<number> {
 }
 
 /** Removes a directory's marker. Returns false if there is none, as for a directory that exists only through its contents. */
-async function removeMarker(client: Client, marker: Path, by: string): Promise<boolean> {
+async function removeMarker(client: FileAccess, marker: Path, by: string): Promise<boolean> {
   return (await ifFound(client.remove(marker, { by }))) !== undefined;
 }
 
 /** The dry run of `removeMarker`. As in a real run, --json has rows only for files. */
-async function previewMarker(client: Client, output: Output, marker: Path): Promise<boolean> {
+async function previewMarker(client: FileAccess, output: Output, marker: Path): Promise<boolean> {
   if ((await client.head(marker)) === undefined) return false;
   output.text(`would be deleted: ${typedName(marker)}`);
   return true;
@@ -166,7 +186,7 @@ async function previewMarker(client: Client, output: Output, marker: Path): Prom
 
 /** The dry run of deleting a file. @throws QdfsError NOT_FOUND, VERSION_DIFFERS */
 async function removable(
-  client: Client,
+  client: FileAccess,
   path: Path,
   wanted: VersionCondition | undefined,
 ): Promise<{ readonly version: number }> {

@@ -4,6 +4,7 @@ import { parseFilePath } from "../../../core/base/path.ts";
 import { isoTime } from "../../../core/base/units.ts";
 import { VERSION_COLUMNS } from "../../../core/views/files.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { grpcFlag } from "../../flags/options.ts";
 import { onFile } from "../../locations/typed-files.ts";
 import { type Output, table } from "../../output/output.ts";
 
@@ -17,11 +18,12 @@ export class VersionsCommand extends ClientCommand {
     examples: [["A file's versions", "$0 versions /notes.txt"]],
   });
 
+  override readonly grpc = grpcFlag();
   readonly remote = Option.String({ name: "PATH" });
 
   override async run(output: Output): Promise<Exit> {
     const path = parseFilePath(this.remote);
-    return await this.withClient(async (client) => {
+    return await this.withFiles(async (client) => {
       const versions = await onFile(client, path, () => client.versions(path));
       for (const { version, sizeBytes, modifiedAtMs, writtenAtMs, tombstone, by } of versions) {
         const [modifiedAt, writtenAt] = [isoTime(modifiedAtMs), isoTime(writtenAtMs)];
