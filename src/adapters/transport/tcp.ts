@@ -49,7 +49,7 @@ export async function connectTcp(hostname: string, port: number, events: TcpEven
 }
 
 /** Whether a connection to HOST:PORT is accepted in time. Nothing is sent. Never rejects. */
-export async function acceptsConnection(address: string, timers: Timers, timeoutMs: number): Promise<boolean> {
+export async function acceptsConnection(address: string, timers: Pick<Timers, "after">, timeoutMs: number): Promise<boolean> {
   try {
     const { host, port } = parseAddress(address);
     // Unlike Bun's sockets, those of node:net can be closed while they connect.

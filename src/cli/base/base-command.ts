@@ -224,7 +224,8 @@ export abstract class ClientCommand extends QdfsCommand {
     const addresses = own.addresses ?? this.addresses(cluster);
     const options: ClientOptions = {
       addresses,
-      onWaiting: (reason, map) => this.#explainWait(reason, map ? howToComplete(map) : howToStart(reason, addresses)),
+      onWaiting: (reason, map) =>
+        void this.#explainWait(reason, addresses, map ? howToComplete(map) : howToStart(reason, addresses)),
       timeoutMs: this.timeoutMs(),
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };
@@ -232,7 +233,9 @@ export abstract class ClientCommand extends QdfsCommand {
       import("../../client/connect.ts"),
       import("../../adapters/runtime/runtime.ts"),
     ]);
-    const advise = (error: unknown): never => {
+    const advise = async (error: unknown): Promise<never> => {
+      const blocked = await (await import("./blocked-ports.ts")).blockedPortError(error, addresses);
+      if (blocked !== undefined) throw blocked;
       const hint = howToStart(error, addresses);
       throw hint === undefined ? error : withDetails(error, { hint });
     };
@@ -247,10 +250,15 @@ export abstract class ClientCommand extends QdfsCommand {
    * Tells a person at once why the command waits. It cannot fail at once instead: a script that has just started the servers
    * relies on the wait, and may run on a terminal, too.
    */
-  #explainWait({ code, message }: QdfsError, hint: string | undefined): void {
+  async #explainWait(reason: QdfsError, addresses: readonly string[], hint: string | undefined): Promise<void> {
+    const { code, message } = reason;
     if (!process.stderr.isTTY || this.json || this.wait !== undefined || this.#explained.has(code)) return;
     this.#explained.add(code);
-    const lines = [message, hint, "retrying for a few seconds, in case the cluster is just starting (Ctrl-C to stop)"];
+    const blocked = await (await import("./blocked-ports.ts")).blockedPortError(reason, addresses);
+    const lines = [
+      ...(blocked ? [blocked.message] : [message, hint]),
+      "retrying for a few seconds, in case the cluster is just starting (Ctrl-C to stop)",
+    ];
     this.#output?.notice(lines.filter(Boolean).join("\n  "));
   }
 
@@ -340,7 +348,8 @@ export abstract class ClientCommand extends QdfsCommand {
         NODE_SILENT: salvage,
         WRONG_STATE: this.changesCluster ? salvage : undefined,
       };
-      const [hint, legend] = [hints[error.code], this.#legendOf(error.message)];
+      const hint = hints[error.code] ?? (await (await import("./blocked-ports.ts")).blockedNodesHint(error.code, client.map));
+      const legend = this.#legendOf(error.message);
       throw (hint ?? legend) === undefined ? error : withDetails(error, { hint, legend, ...error.details });
     } finally {
       await client.close();
