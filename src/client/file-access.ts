@@ -3,7 +3,7 @@
  * DataNodes directly, and the client of the gRPC service Files sends every request to one server.
  */
 import { assert } from "../core/base/errors.ts";
-import type { Kind } from "../core/wire/messages.ts";
+import type { FilesCluster, Kind } from "../core/wire/messages.ts";
 import type { Client } from "./client.ts";
 import type { NodeEntry } from "./files/node-copies.ts";
 import type {
@@ -26,6 +26,8 @@ export interface FileAccess extends Pick<FileClient, "put" | "versions" | "close
   head(path: string, options?: HeadOptions): Promise<VersionWithKind | undefined>;
   remove(path: string, options?: Pick<RemoveOptions, "ifVersion" | "by" | "timeoutMs">): Promise<ChangeResult>;
   list(prefix: string, options?: ListOptions): FileListing;
+  /** What Files tells in place of the cluster map. Servers of 0.6.0 tell nothing. */
+  describeCluster?(): Promise<FilesCluster | undefined>;
 }
 
 export interface VersionWithKind extends FileVersion {

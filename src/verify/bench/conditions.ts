@@ -8,21 +8,24 @@ import { formatSizes } from "./sizes.ts";
 
 /** All conditions, in several lines. */
 export function conditionLines(result: BenchResult): readonly string[] {
-  const { quorum, clients, procs, inFlight, ratePerSec, machine, count = 0, missingProcesses: missing = [] } = result;
+  const { clients, procs, inFlight, ratePerSec, machine, count = 0, missingProcesses: missing = [] } = result;
   const load = ratePerSec === null ? "closed loop" : `open loop at ${ratePerSec} ops/s, latency from the intended start`;
   const processes = procs === 1 ? "" : ` in ${procs} processes`;
   const warmUp = result.warmUpSec > 0 ? ` after ${result.warmUpSec} s of warm-up` : "";
   const ended = Object.values(result.operations).reduce((sum, kind) => sum + kind.count + kind.refused + kind.errors, 0);
-  const store = quorum
-    ? `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorumName(quorum)}), fsync before every acknowledgement`
-    : `S3 bucket ${result.s3?.bucket} at ${result.s3?.endpoints.join(", ")}`;
   return [
-    `${result.mix}: ${formatMany(clients, "client")} × ${inFlight} in flight${processes}, ${load}, ${result.durationSec.toFixed(1)} s${warmUp}`,
-    `${store}, ${formatSizes(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
+    `${result.mix}: ${formatMany(clients, "client")} × ${inFlight} in flight${processes}${result.grpc ? " over gRPC" : ""}, ${load}, ${result.durationSec.toFixed(1)} s${warmUp}`,
+    `${storeOf(result)}, ${formatSizes(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
     `qdfs ${result.version}, ${result.startedAt}; the bench ran on ${formatMany(machine.cores, "core")} (${machine.cpu}), ${formatSize(machine.memoryBytes)}, ${machine.os}`,
     ...(ended < count ? [`the run ended after ${formatCount(ended)} of ${formatMany(count, "operation")}`] : []),
     ...missing.map(({ message }) => `MISSING: ${message}; the figures only cover the other processes`),
   ];
+}
+
+function storeOf({ quorum, s3 }: BenchResult): string {
+  if (s3) return `S3 bucket ${s3.bucket} at ${s3.endpoints.join(", ")}`;
+  if (quorum === undefined) return "the server is too old to name its quorum and its DataNodes";
+  return `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorumName(quorum)}), fsync before every acknowledgement`;
 }
 
 /** The titles of the figures per node. The nodes of an S3 service are unknown, so its figures are per endpoint. */
@@ -49,7 +52,9 @@ export function rowConditions(result: BenchResult, kind: OperationKind): string 
   return [
     ...(hasContent(kind) ? [formatSizes(sizes)] : []),
     `${clients * inFlight} in flight${procs === 1 ? "" : ` from ${procs} processes`}${ratePerSec === null ? "" : ` at ${ratePerSec}/s`}`,
-    quorum ? `N=${quorum.n} W=${quorum.w} R=${quorum.r}, fsync` : formatMany(result.s3?.endpoints.length ?? 0, "S3 endpoint"),
+    ...(result.grpc ? ["gRPC"] : []),
+    ...(quorum ? [`N=${quorum.n} W=${quorum.w} R=${quorum.r}, fsync`] : []),
+    ...(result.s3 ? [formatMany(result.s3.endpoints.length, "S3 endpoint")] : []),
     formatMany(machine.cores, "core"),
   ].join(", ");
 }

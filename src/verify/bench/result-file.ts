@@ -28,6 +28,7 @@ const CONDITIONS = [
   "files",
   "keys",
   "s3",
+  "grpc",
   "quorum",
   "fsync",
   "machine",
@@ -35,7 +36,7 @@ const CONDITIONS = [
 ] as const;
 
 /** Values for results of older versions, which lack these fields. */
-const UNSAID: Readonly<Record<string, unknown>> = { count: null, procs: 1, warmUpSec: 0, keys: "uniform" };
+const UNSAID: Readonly<Record<string, unknown>> = { grpc: false, count: null, procs: 1, warmUpSec: 0, keys: "uniform" };
 
 const FIGURES = [
   ["perSec", false],

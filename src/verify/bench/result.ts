@@ -50,6 +50,7 @@ export interface BenchResult extends Origin {
   readonly directory: string;
   /** Present if the run used an S3 service. Its `quorum` and `fsync` are unknown, and left out. */
   readonly s3?: S3Description["s3"];
+  readonly grpc?: ClusterDescription["grpc"];
   readonly quorum?: ClusterDescription["quorum"];
   /** Always true: DataNodes flush before they acknowledge. */
   readonly fsync?: true;

@@ -68,11 +68,19 @@ export async function runBench(target: BenchTarget, plan: BenchPlan, runtime: Ru
     const measured = await run.measure(fleet);
     // S3 has its own check and its own cleanup, in verify/s3.
     if (isS3) return { ...ports.origin, ...conditionsOf(job), s3: described.s3, ...measured };
-    const { quorum, tombstoneGraceMs } = described;
+    const { grpc, quorum, tombstoneGraceMs } = described;
     if (plan.cleanup) await run.cleanup();
     if (kept !== undefined) ports.progress?.("checking the answers");
     const check = kept?.judge({ tombstonesErased: runtime.clock.monotonicMs() - startedMs >= tombstoneGraceMs });
-    return { ...ports.origin, ...conditionsOf(job), quorum, fsync: true, ...measured, ...(check === undefined ? {} : { check }) };
+    return {
+      ...ports.origin,
+      ...conditionsOf(job),
+      ...(grpc && { grpc }),
+      quorum,
+      fsync: true,
+      ...measured,
+      ...(check === undefined ? {} : { check }),
+    };
   } finally {
     await fleet?.close();
   }

@@ -1,6 +1,6 @@
 /**
  * The cluster as the bench sees it, through one client that all logical clients share. Implemented with the client library
- * (verify/bench/processes/target.ts), for S3 (s3-target.ts), and by a fake in tests. Every call rejects with QdfsError;
+ * and for gRPC (processes/target.ts), for S3 (s3-target.ts), and by a fake in tests. Every call rejects with QdfsError;
  * any other error is a bug.
  */
 import type { Path } from "../../core/base/ids.ts";
@@ -51,7 +51,10 @@ export interface S3Description {
 }
 
 export interface ClusterDescription {
-  readonly quorum: { readonly n: number; readonly w: number; readonly r: number; readonly name: string };
+  /** Present if all requests go through the gRPC service Files of one server. */
+  readonly grpc?: true;
+  /** Files of 0.6.0 tells neither the quorum nor the DataNodes. */
+  readonly quorum?: { readonly n: number; readonly w: number; readonly r: number; readonly name: string };
   /** The names of the DataNodes. */
   readonly nodes: readonly string[];
   /** This long after a file was deleted, its versions may begin at 1 again. */

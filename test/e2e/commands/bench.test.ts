@@ -59,6 +59,15 @@ for (const mix of ["balanced", "read-heavy", "write-heavy", "state-query"]) {
   });
 }
 
+test("--grpc reports the quorum and the DataNodes, passes the check, and refuses restores", async () => {
+  const result = await bench("--grpc", "--mix", "balanced", "--files", "4", "--check");
+  expect(result).toMatchObject({ grpc: true, quorum: { n: 3, w: 2, r: 2 }, check: { verdict: "ok" } });
+  expect(result.operations).toMatchObject({ put: { errors: 0 }, get: { errors: 0 } });
+  expect(Object.keys(result.perNode)).toEqual(["dn-1", "dn-2", "dn-3"]);
+  const { stderr } = await fails(cluster, Exit.USAGE, ["bench", "--grpc", "--operations", "put,restore"]);
+  expect(stderr).toContain("restore cannot be combined with --grpc");
+});
+
 test.if(LONG)("an open loop keeps its rate", async () => {
   const { operations } = await bench("--only", "put", "--rate", "100");
   expect(operations.put).toMatchObject({ count: 50, errors: 0 });

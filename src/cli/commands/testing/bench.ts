@@ -1,4 +1,5 @@
 import { Command, Option } from "clipanion";
+import { isDirect } from "../../../client/file-access.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { hasAny, KINDS } from "../../../verify/bench/mix.ts";
@@ -9,9 +10,11 @@ import { Parent, serveParent } from "../../../verify/bench/processes/child.ts";
 import { compareFiles } from "../../../verify/bench/processes/compare-files.ts";
 import { benchRuntime, measure } from "../../../verify/bench/processes/measure.ts";
 import { BENCH_CHILD_ENV } from "../../../verify/bench/processes/messages.ts";
-import { benchTargetOf } from "../../../verify/bench/processes/target.ts";
+import { benchTargetOf, grpcTargetOf } from "../../../verify/bench/processes/target.ts";
 import { S3Target } from "../../../verify/bench/s3-target.ts";
+import type { BenchTarget } from "../../../verify/bench/target.ts";
 import { WriteCommand } from "../../base/write-command.ts";
+import { grpcFlag } from "../../flags/options.ts";
 import type { Output } from "../../output/output.ts";
 import { asFlags } from "../../parsing/arguments.ts";
 import { meantFlag } from "../../parsing/meant-flags.ts";
@@ -74,6 +77,8 @@ export class BenchCommand extends WriteCommand {
       their medians. --histogram writes the latencies of each second in HdrHistogram's log format, and --html writes a report
       with plots.
 
+      With --grpc, each process has one connection to one server. There is no restore, and --cleanup leaves the files in the trash.
+
       --s3 runs the load against an existing bucket of any S3 service. The keys come from AWS_ACCESS_KEY_ID and
       AWS_SECRET_ACCESS_KEY, or from ~/.aws, as for \`qdfs import\`. The run uses a new prefix, qdfs-bench-ID/, and retries no
       write. --timeout limits each request (default: ${REQUEST_TIMEOUT_MS / 1_000}s).
@@ -113,6 +118,7 @@ export class BenchCommand extends WriteCommand {
     ],
   });
 
+  override readonly grpc = grpcFlag();
   readonly s3 = Option.String("--s3", {
     description:
       "URL use this bucket of any S3 service instead of the cluster: http[s]://HOST[:PORT]/BUCKET[/PREFIX] or s3://BUCKET",
@@ -184,7 +190,11 @@ export class BenchCommand extends WriteCommand {
     const { s3 } = this;
     if (s3 === undefined)
       refuse({ "endpoint-url": this.endpointUrl, profile: this.profile, "unsigned-payload": this.unsignedPayload }, "needs --s3");
-    else refuse({ supernode: this.supernode, cluster: this.cluster, wait: this.wait }, "cannot be combined with --s3");
+    else
+      refuse(
+        { supernode: this.supernode, cluster: this.cluster, wait: this.wait, grpc: this.grpc },
+        "cannot be combined with --s3",
+      );
     if (s3 !== undefined && this.check) return await this.#checkS3(s3, output);
     const plan = planOf({ ...this, history: this.history !== undefined });
     const { trace, history, histogram, html } = this;
@@ -192,10 +202,15 @@ export class BenchCommand extends WriteCommand {
       throw new QdfsError("BAD_USAGE", "--trace works with one process only; with --procs use --history");
     }
     if (s3 !== undefined) return await this.#measureS3(s3, plan, output);
-    const args = asFlags({ supernode: this.addresses().join(","), timeout: this.timeout });
-    return await this.withClient((client) =>
-      measure(benchTargetOf(client), plan, output, { files: { history, histogram, html }, trace, args }),
+    this.refuseWithGrpc({ "--operations restore": hasAny(plan.mix, ["restore"]) });
+    const args = asFlags({ supernode: this.addresses().join(","), timeout: this.timeout, grpc: this.grpc });
+    return await this.#withTarget((target) =>
+      measure(target, plan, output, { files: { history, histogram, html }, trace, args }),
     );
+  }
+
+  #withTarget(work: (target: BenchTarget) => Promise<Exit>): Promise<Exit> {
+    return this.withFiles((files) => work(isDirect(files) ? benchTargetOf(files) : grpcTargetOf(files)));
   }
 
   async #measureS3(s3: string, plan: BenchPlan, output: Output): Promise<Exit> {
@@ -249,8 +264,7 @@ export class BenchCommand extends WriteCommand {
   async #serve(output: Output): Promise<Exit> {
     const runtime = benchRuntime();
     const parent = new Parent((word) => output.row(word), runtime);
-    if (this.s3 === undefined)
-      return await this.withClient((client) => serveParent(parent, benchTargetOf(client), runtime, output));
+    if (this.s3 === undefined) return await this.#withTarget((target) => serveParent(parent, target, runtime, output));
     const { job } = await parent.job;
     return await serveParent(parent, new S3Target(await openService(this.s3, this, `${job.directory}/`), this), runtime, output);
   }

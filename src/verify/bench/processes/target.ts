@@ -1,29 +1,26 @@
-/** Runs the operations of the bench. All logical clients share one client of the library, with one session per node. */
+/** Runs the operations of the bench. All logical clients share one client of the library, or one gRPC channel. */
 
 import type { Client } from "../../../client/connect.ts";
+import type { FileAccess } from "../../../client/file-access.ts";
+import type { NodeEntry } from "../../../client/files/node-copies.ts";
 import type { PutOptions } from "../../../client/types.ts";
-import { codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
+import { AssertionFailed, codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { nodeName, type Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
+import { TOMBSTONE_GRACE_DEFAULT_MS } from "../../../core/limits.ts";
 import type { Precondition } from "../../check/history.ts";
 import type { BenchTarget } from "../target.ts";
 
 export function benchTargetOf(client: Client): BenchTarget {
   return {
-    put: (path, bytes, precondition) => client.put(path, bytes, precondition && conditionOf(precondition)),
-    remove: (path) => client.remove(path),
+    ...sharedOperations(client),
     restore: (path, version) => client.restore(path, version),
     get: async (path) => {
       const { version, node, bytes } = await client.read(path);
       return { version: version.version, node, bytes };
     },
-    list: async (directory, node, each) => {
-      const listing = client.list(directory, { recursive: true, ...(node === null ? {} : { node }) });
-      for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
-      return listing.incomplete === "";
-    },
-    countHeld: (node, stopped) => countHeld(client, node, stopped),
+    countHeld: (node, stopped) => countHeld(client.copiesOn(node, client.list(ROOT, { recursive: true, node })), stopped),
     emptyTrash: (directory) => emptyTrash(client, directory),
     // Uses the map, not the SuperNode's status, so that a bench of puts and gets works without the SuperNode.
     describe: async () => {
@@ -38,11 +35,48 @@ export function benchTargetOf(client: Client): BenchTarget {
   };
 }
 
-async function countHeld(client: Client, node: string, stopped: () => boolean): Promise<number | null> {
-  const copies = client.copiesOn(node, client.list(ROOT, { recursive: true, node }));
+/** The target of `bench --grpc`. */
+export function grpcTargetOf(files: FileAccess): BenchTarget {
+  return {
+    ...sharedOperations(files),
+    restore: () => {
+      throw new AssertionFailed("a plan for gRPC has no restores");
+    },
+    get: async (path) => {
+      const { version, node, body } = await files.get(path);
+      return { version: version.version, node: node || "unknown", bytes: Buffer.concat(await Array.fromAsync(body)) };
+    },
+    countHeld: (node, stopped) => countHeld(files.list(ROOT, { recursive: true, node }), stopped),
+    emptyTrash: async () => "--grpc cannot empty it",
+    describe: async () => {
+      const cluster = await files.describeCluster?.();
+      if (cluster === undefined) return { grpc: true, nodes: [], tombstoneGraceMs: TOMBSTONE_GRACE_DEFAULT_MS };
+      const { n, w, r, quorumName: name, datanodes: nodes } = cluster;
+      return { grpc: true, quorum: { n, w, r, name }, nodes, tombstoneGraceMs: cluster.tombstoneGraceMs };
+    },
+  };
+}
+
+function sharedOperations(files: FileAccess): Pick<BenchTarget, "put" | "remove" | "list"> {
+  return {
+    put: (path, bytes, precondition) => files.put(path, bytes, precondition && conditionOf(precondition)),
+    remove: (path) => files.remove(path),
+    list: async (directory, node, each) => {
+      const listing = files.list(directory, { recursive: true, ...(node === null ? {} : { node }) });
+      for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
+      return listing.incomplete === "";
+    },
+  };
+}
+
+async function countHeld(entries: AsyncIterable<NodeEntry>, stopped: () => boolean): Promise<number | null> {
+  let held = 0;
   try {
-    for await (const { copy } of copies) if (copy === "unknown" || stopped()) return null;
-    return copies.counts.current;
+    for await (const { copy } of entries) {
+      if (copy === "unknown" || stopped()) return null;
+      if (copy === "current") held += 1;
+    }
+    return held;
   } catch (error) {
     if (!isOperatingFailure(error)) throw error;
     return null;
