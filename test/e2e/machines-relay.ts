@@ -9,7 +9,7 @@ createServer((near) => {
   near.once("data", (first) => {
     const end = first.indexOf("\n");
     const [host, port] = first.subarray(0, end).toString().split(" ");
-    const far = connect(Number(port), host);
+    const far = connect(Number(port), host).setNoDelay();
     far.on("error", () => near.destroy());
     near.on("close", () => far.destroy());
     far.write(first.subarray(end + 1));

@@ -113,7 +113,7 @@ test.if(canRun && LONG)("the experiments print what their page shows", async () 
   // A transcript matches any number, so these check the numbers that the page's text depends on.
   expect(said.slow.match(/^(put|get) errors +0 +0 /gm), said.slow).toHaveLength(2);
   expect(said["no-writes"]).toMatch(/write needs 3 of 3.*exit code 5.*new\.txt@1/s);
-  for (const name of ["failure", "growth"])
+  for (const name of ["balanced-grpc", "failure", "growth"])
     expect(said[name].match(/^(put|get) +[1-9].* 0$/gm), `puts and gets without errors in ${said[name]}`).toHaveLength(2);
   expect(said.growth).toMatch(/^dn-4 +0 +0 +[1-9]/m);
 });
