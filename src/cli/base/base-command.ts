@@ -22,6 +22,7 @@ import { Output } from "../output/output.ts";
 import type { CommandContext } from "../parsing/verb.ts";
 import { adviceIfInterrupted } from "../process/signals.ts";
 import { withTracer } from "../process/tracing.ts";
+import { blockedNodesHint, blockedPortError } from "./blocked-ports.ts";
 import { howToComplete, howToStart } from "./start-advice.ts";
 
 /** The longest --timeout: three weeks, because timers count milliseconds in 32 bits. */
@@ -234,7 +235,7 @@ export abstract class ClientCommand extends QdfsCommand {
       import("../../adapters/runtime/runtime.ts"),
     ]);
     const advise = async (error: unknown): Promise<never> => {
-      const blocked = await (await import("./blocked-ports.ts")).blockedPortError(error, addresses);
+      const blocked = await blockedPortError(error, addresses);
       if (blocked !== undefined) throw blocked;
       const hint = howToStart(error, addresses);
       throw hint === undefined ? error : withDetails(error, { hint });
@@ -254,7 +255,7 @@ export abstract class ClientCommand extends QdfsCommand {
     const { code, message } = reason;
     if (!process.stderr.isTTY || this.json || this.wait !== undefined || this.#explained.has(code)) return;
     this.#explained.add(code);
-    const blocked = await (await import("./blocked-ports.ts")).blockedPortError(reason, addresses);
+    const blocked = await blockedPortError(reason, addresses);
     const lines = [
       ...(blocked ? [blocked.message] : [message, hint]),
       "retrying for a few seconds, in case the cluster is just starting (Ctrl-C to stop)",
@@ -348,7 +349,7 @@ export abstract class ClientCommand extends QdfsCommand {
         NODE_SILENT: salvage,
         WRONG_STATE: this.changesCluster ? salvage : undefined,
       };
-      const hint = hints[error.code] ?? (await (await import("./blocked-ports.ts")).blockedNodesHint(error.code, client.map));
+      const hint = hints[error.code] ?? (await blockedNodesHint(error.code, client.map));
       const legend = this.#legendOf(error.message);
       throw (hint ?? legend) === undefined ? error : withDetails(error, { hint, legend, ...error.details });
     } finally {

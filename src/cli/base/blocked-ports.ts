@@ -1,6 +1,4 @@
 /** Recognises that only the given port of a cluster can be reached, as through an SSH tunnel or one published port. */
-import { findHttpPort } from "../../adapters/transport/server-hints.ts";
-import { acceptsConnection } from "../../adapters/transport/tcp.ts";
 import { addressesIn } from "../../core/access/token.ts";
 import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
@@ -25,16 +23,22 @@ export async function blockedPortError(error: unknown, given: readonly string[])
 }
 
 async function describeBlockedPort(address: string): Promise<string | undefined> {
+  const { findHttpPort } = await import("../../adapters/transport/server-hints.ts");
   const port = await findHttpPort(address, AbortSignal.timeout(PORT_PROBE_MS)).catch(() => undefined);
-  if (port === undefined || (await acceptsConnection(port.http, processTimers, PORT_PROBE_MS))) return undefined;
+  if (port === undefined || (await isReachable(port.http, PORT_PROBE_MS))) return undefined;
   return `the server at ${address} answers, but its other port, ${port.http}, cannot be reached from here`;
+}
+
+async function isReachable(address: string, timeoutMs: number): Promise<boolean> {
+  const { acceptsConnection } = await import("../../adapters/transport/tcp.ts");
+  return await acceptsConnection(address, processTimers, timeoutMs);
 }
 
 /** A hint for a failed operation, if none of the DataNodes that the cluster believes to be running accepts a connection. */
 export async function blockedNodesHint(code: ErrorCode, { nodes }: ClusterMap): Promise<string | undefined> {
   const running = nodes.filter(({ state }) => state !== NodeState.DOWN);
   if (!NODE_FAILURES.includes(code) || running.length === 0) return undefined;
-  const accepted = await Promise.all(running.map(({ http }) => acceptsConnection(http, processTimers, NODE_PROBE_MS)));
+  const accepted = await Promise.all(running.map(({ http }) => isReachable(http, NODE_PROBE_MS)));
   return accepted.includes(true)
     ? undefined
     : `the given address answers, but no DataNode does. They may have just stopped, but ${ADVICE}`;
