@@ -73,7 +73,7 @@ function apartWithDigits(flag: string): readonly string[] {
 /** Flags that MinIO accepts before the word `server`. */
 const MINIO_FLAGS = ["--anonymous", "--compat", "--no-compat"];
 const MINIO_VALUES = ["-S", "--certs-dir", "-C", "--config-dir"];
-const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose", ...MINIO_FLAGS]);
+const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose", "--grpc", ...MINIO_FLAGS]);
 const VALUES_BEFORE_VERB = new Set(["--supernode", "--timeout", "--wait", "-c", "--cluster", ...MINIO_VALUES]);
 
 /** Moves common flags from before the command to after it. */

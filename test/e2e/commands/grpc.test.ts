@@ -131,8 +131,8 @@ test.each([
   ["--at", "ls --at 1h"],
   ["--watch", "ls -w"],
   ["--discard", "rm --discard 1 /a"],
-])("%s is refused by name before `%s --grpc` connects", async (flag, line) => {
-  const { exit, stderr } = await runCli([...line.split(" "), "--grpc"]);
+])("%s is refused by name before `qdfs --grpc %s` connects", async (flag, line) => {
+  const { exit, stderr } = await runCli(["--grpc", ...line.split(" ")]);
   expect(stderr).toContain(`${flag} cannot be combined with --grpc`);
   expect(exit).toBe(Exit.USAGE);
 });
