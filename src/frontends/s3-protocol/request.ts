@@ -42,7 +42,7 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
   }
   const [path = "", ...behind] = target.split("?");
   const parameters = queryOf(behind.join("?"));
-  const mayBePage = (method === "GET" || method === "HEAD") && !headers.has("authorization");
+  const mayBePage = (method === "GET" || method === "HEAD") && !hasSignatureHeader(headers);
   if (parameters.hasInvalidQuery && !mayBePage) throw invalidUri();
   const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();
   const ofHost = domain === undefined ? "" : bucketInHost(host, namesIn(domain));
@@ -54,6 +54,14 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
   if (bucket === "" && /[^/]/.test(path))
     throw new S3Error("InvalidBucketName", "The path must begin with the name of a bucket.");
   return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), ...parameters, headers };
+}
+
+/**
+ * Whether the Authorization header is meant as a signature for S3, even if it is malformed or one of several. Proxies and web
+ * pages also pass on an application's own `Basic` or `Bearer` credentials, which neither grant nor prevent anything.
+ */
+export function hasSignatureHeader(headers: S3Request["headers"]): boolean {
+  return /(?:^|, ?)AWS/i.test(headers.get("authorization") ?? "");
 }
 
 /** "": the host names no bucket. The longest domain counts, so a host that is itself one of the domains is never a bucket. */

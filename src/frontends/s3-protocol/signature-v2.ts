@@ -5,7 +5,7 @@
 import { createHmac } from "node:crypto";
 import { isSameSecret } from "../../core/base/same-secret.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
-import { isHeaderInUrl, type S3Request, uriDecoded } from "./request.ts";
+import { hasSignatureHeader, isHeaderInUrl, type S3Request, uriDecoded } from "./request.ts";
 import { S3Error } from "./s3-error.ts";
 import {
   checkSkew,
@@ -44,13 +44,13 @@ interface PresentedSignatureV2 {
 }
 
 export function isSignedWithV2({ headers, query }: S3Request): boolean {
-  return headers.get("authorization")?.startsWith("AWS ") ?? query.has("AWSAccessKeyId");
+  return hasSignatureHeader(headers) ? /^AWS /.test(headers.get("authorization") ?? "") : query.has("AWSAccessKeyId");
 }
 
 /** @throws S3Error if the signature is wrong, malformed or expired, or leaves out a parameter that it must cover */
 export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: number): VerifiedSignature {
   const headers = signedHeadersOf(request);
-  const { accessKey, signature, authType, dates } = request.headers.has("authorization")
+  const { accessKey, signature, authType, dates } = hasSignatureHeader(request.headers)
     ? claimOfHeaders(request.headers, nowMs)
     : claimOfQuery(request.query, nowMs);
   const token = headers.get(SESSION_TOKEN);

@@ -11,7 +11,7 @@ import { uriEncoded } from "../../core/base/uri.ts";
 import { signingTimeMs, systemTimeMs } from "../../core/cluster/time/running-time.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import { type S3Request, uriDecoded, withHeadersOfUrl } from "./request.ts";
+import { hasSignatureHeader, type S3Request, uriDecoded, withHeadersOfUrl } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
 import {
   checkSkew,
@@ -101,14 +101,14 @@ export function verifySignature(
 ): VerifiedSignature | undefined {
   const { headers, query } = request;
   const isPresigned = query.has("X-Amz-Signature") || query.has("X-Amz-Algorithm");
-  if ((isPresigned || query.has("AWSAccessKeyId")) && headers.has("authorization")) {
+  if ((isPresigned || query.has("AWSAccessKeyId")) && hasSignatureHeader(headers)) {
     throw new S3Error("InvalidArgument", "A request may be signed in its headers or in its URL, not in both.");
   }
   if (isSignedWithV2(request)) {
     if (stsBody === undefined) return verifySignatureV2(request, secrets, nowMs);
     throw new S3Error("AccessDenied", "STS needs signatures of version 4, because those of version 2 do not cover the body.");
   }
-  if (!isPresigned && !headers.has("authorization")) return undefined;
+  if (!isPresigned && !hasSignatureHeader(headers)) return undefined;
 
   const claim = isPresigned ? claimOfQuery(query) : claimOfHeaders(headers);
   if (isPresigned) checkExpiry(claim, query, nowMs);
@@ -267,19 +267,20 @@ export function timeOf({ date, fault }: Pick<PresentedSignature, "date" | "fault
 function checkSignedHeaders(request: S3Request, signed: readonly string[]): void {
   const unsigned = signed.includes("host") ? [] : ["host"];
   for (const name of request.headers.keys())
-    if (name.startsWith("x-amz-") && !signed.includes(name) && !isSignedAsBodyHash(request, name)) unsigned.push(name);
+    if (name.startsWith("x-amz-") && !signed.includes(name) && !isSignedElsewhere(request, name)) unsigned.push(name);
   if (unsigned.length === 0) return;
   const HeadersNotSigned = unsigned.join(", ");
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", { HeadersNotSigned });
 }
 
 /**
- * The value of `x-amz-content-sha256` is the last line of the canonical request, so it is signed without being named. But such a
- * header must not replace another hash that the signer has put into the URL.
+ * Whether the signature covers a header's value without naming the header. That is so if the header repeats a parameter of the
+ * URL, and for `x-amz-content-sha256`, which is the last line of the canonical request. A header must never replace another value
+ * that the signer has put into the URL.
  */
-function isSignedAsBodyHash({ headers, query }: S3Request, name: string): boolean {
-  if (name !== "x-amz-content-sha256") return false;
-  return query.entries().every(([parameter, value]) => parameter.toLowerCase() !== name || value === headers.get(name));
+function isSignedElsewhere({ headers, query }: S3Request, name: string): boolean {
+  const inUrl = [...query].filter(([parameter]) => parameter.toLowerCase() === name);
+  return (inUrl.length > 0 || name === "x-amz-content-sha256") && inUrl.every(([, value]) => value === headers.get(name));
 }
 
 /**

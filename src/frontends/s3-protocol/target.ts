@@ -1,7 +1,7 @@
 /** The object that a request names. It is needed before the request is authorized, and so before there is a Call. */
 import type { Path } from "../../core/base/ids.ts";
 import { PATH_BYTES_MAX } from "../../core/limits.ts";
-import type { S3Request } from "./request.ts";
+import { type S3Request, uriDecoded } from "./request.ts";
 import { invalidValue, S3Error } from "./s3-error.ts";
 
 /** What a request is about: an object, or one of its versions. */
@@ -29,17 +29,27 @@ export function header({ request }: { readonly request: S3Request }, name: strin
   return request.headers.get(name);
 }
 
+/** A percent sign that begins no escape shows that the client has not encoded the source of its copy at all. */
+export function isUnencodedSource(sent: string): boolean {
+  return /%(?![\da-f]{2})/i.test(sent);
+}
+
+/** Decodes the bucket and key of a copy's source. @throws S3Error InvalidURI */
+export function decodedSource(sent: string): string {
+  return isUnencodedSource(sent) ? sent : uriDecoded(sent);
+}
+
 /** @throws S3Error InvalidArgument */
 export function copySource(call: { readonly request: S3Request }): Target {
   const text = header(call, "x-amz-copy-source") ?? "";
   const [name = "", query = ""] = text.split(/\?(.*)/s);
   const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
   try {
-    const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
+    const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodedSource(name)) ?? [];
     if (bucket !== "" && (query === "") === (versionId === undefined))
       return { bucket, key, versionId, atMs: call.request.sourceAtMs };
   } catch {
-    // Invalid percent-encoding gets the same error as a source without a bucket.
+    // A name that is not UTF-8 gets the same error as a source without a bucket.
   }
   throw invalidValue("x-amz-copy-source", text);
 }

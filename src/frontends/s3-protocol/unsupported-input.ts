@@ -118,6 +118,8 @@ function judgeHeader(name: string, value: string, rules: InputRules): Verdict {
   if (value === "" && HEADERS_ABSENT_IF_EMPTY.includes(name)) return "ignore";
   if (rules.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-") || !INSTRUCTION.test(name)) return "keep";
   if (isTurnedOff(name, value) || isChecksumOfNothing(name, value)) return "ignore";
+  // HTTP defines Range only for reads (RFC 9110, 14.2). A partial write would have Content-Range.
+  if (name === "range") return "ignore";
   if (name.startsWith("x-amz-copy-source-if-") && !rules.headers.has("x-amz-copy-source")) return "ignore";
   // `x-minio-extract` asks for a file in a ZIP archive, so the client would mistake the answer for that file.
   if (name === "x-minio-extract" || rules.unimplemented?.includes(name)) return "refuse";

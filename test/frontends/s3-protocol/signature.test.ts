@@ -122,7 +122,7 @@ describe("signed headers", () => {
     ["AuthorizationHeaderMalformed", good.replace("/20260131/", "/20260130/")],
     ["AuthorizationHeaderMalformed", good.replace(/SignedHeaders=\S+/, "")],
     ["InvalidArgument", good.replace("HMAC", "ECDSA")],
-    ["InvalidArgument", "Bearer token"],
+    ["InvalidArgument", `Bearer token,${good}`],
     ["SignatureDoesNotMatch", "AWS AKEY:c2lnbmF0dXJl"],
   ])("are refused with %s: %s", (code, authorization) => {
     const { headers, ...request } = signed();

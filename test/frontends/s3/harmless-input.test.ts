@@ -1,5 +1,8 @@
 /** Input that real clients send beyond Amazon's model is ignored, unless that could change or delete the wrong data. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { acceptedRequest, operationOf } from "../../../src/frontends/s3/gateway/operations.ts";
 import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
@@ -9,9 +12,11 @@ import { ServedS3 } from "./served.ts";
 const EMPTY_CRC = { "x-amz-checksum-crc32": "AAAAAA==" };
 const EVERYBODY = { "x-amz-grant-read": 'uri="http://acs.amazonaws.com/groups/global/AllUsers"' };
 let s3: ServedS3;
+let buckets: Buckets;
 
 beforeAll(async () => {
   s3 = await ServedS3.start();
+  buckets = new Buckets(s3.client, realRuntime("quiet"));
   await s3.send("PUT", "/photos");
   await s3.send("PUT", "/photos/source", "new");
 });
@@ -31,6 +36,7 @@ test.each([
 
 test.each([
   ["?response-content-type=text%2Fhtml&trace=7", {}],
+  ["", { range: "bytes=0-19999999" }],
   ["", { "x-amz-expires": "300", "x-amz-signedheaders": "host" }],
   ["", { "x-amz-grant-read": "", "x-amz-sdk-checksum-algorithm": "", "x-amz-checksum-algorithm": "" }],
   ["", { "x-amz-copy-source-if-match": '"0"', "x-amz-server-side-encryption-bucket-key-enabled": "false" }],
@@ -46,6 +52,8 @@ test.each([
 test.each([
   ["PUT", "", EMPTY_CRC, 400],
   ["PUT", "", { "x-amz-write-offset-bytes": "0" }, 501],
+  ["PUT", "", { range: "bytes=3-5", "content-range": "bytes 3-5/6" }, 501],
+  ["PUT", "", { range: "bytes=0-1", "if-none-match": "*" }, 412],
   ["PUT", "", { "x-amz-rename-source": "off" }, 501],
   ["PUT", "", { "if-match": "" }, 412],
   ["PUT", "", { "x-amz-copy-source": "" }, 400],
@@ -119,4 +127,77 @@ test("grant headers set the two ACLs, and a public access block refuses the publ
   expect(await anonymousRead()).toBe(403);
   await s3.send("PUT", "/photos?publicAccessBlock", xml("PublicAccessBlockConfiguration", { BlockPublicAcls: true }));
   expect((await s3.send("PUT", "/photos/granted", "x", EVERYBODY)).status).toBe(403);
+});
+
+test("an upload in parts and a deletion ignore the Range of an earlier read", async () => {
+  const send = (method: string, query: string, body = "") =>
+    s3.send(method, `/photos/stale${query}`, body, { range: "bytes=0-1" });
+  const upload = `?uploadId=${(await send("POST", "?uploads")).xml.textOf("UploadId")}`;
+  const ETag = (await send("PUT", `${upload}&partNumber=1`, "whole")).headers.get("etag");
+  await send("POST", upload, xml("CompleteMultipartUpload", { Part: { ETag, PartNumber: 1 } }));
+  expect((await s3.send("GET", "/photos/stale")).text).toBe("whole");
+  expect([(await send("DELETE", "")).status, (await send("GET", "")).status]).toEqual([204, 404]);
+});
+
+test("a copy source with a bare percent sign is taken literally, also by policies", async () => {
+  const Statement = [{ Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::sale/secret%" }];
+  await s3.send("PUT", "/sale");
+  await s3.send("PUT", "/sale?policy", JSON.stringify({ Version: "2012-10-17", Statement }));
+  for (const key of ["50% off", "a%20b%", "a b%", "secret%"]) await s3.send("PUT", `/sale/${encodeURIComponent(key)}`, key);
+  const copy = async (source: string) => {
+    const { status } = await s3.send("PUT", "/photos/copy", "", { "x-amz-copy-source": `sale/${source}` });
+    return status === 200 ? (await s3.send("GET", "/photos/copy")).text : status;
+  };
+  expect([await copy("50% off"), await copy("a%20b%"), await copy("a%20b%25")]).toEqual(["50% off", "a%20b%", "a b%"]);
+  expect([await copy("a+b%"), await copy("secret%")]).toEqual([404, 403]);
+});
+
+test.each([
+  ["MinIO (linux; x64) minio-js/8.0.7", 200],
+  ["Boto/2.49.0", 204],
+])("PutBucketTagging answers %s with %d", async (agent, status) => {
+  const tags = xml("Tagging", { TagSet: { Tag: { Key: "a", Value: "b" } } });
+  expect((await s3.send("PUT", "/photos?tagging", tags, { "user-agent": agent })).status).toBe(status);
+});
+
+test("the refusal of authenticated-read names the setting that accepts it", async () => {
+  await s3.send("PUT", "/acls");
+  const put = () => s3.send("PUT", "/acls/a", "x", { "x-amz-acl": "authenticated-read" });
+  expect(await put()).toMatchObject({ status: 501, text: expect.stringContaining("--public-acls ignore") });
+  await applyOptions(buckets, "acls", parseOptions({ publicAcls: "ignore" }), "test");
+  expect([(await put()).status, (await fetch(`${s3.gateway.endpoint}/acls/a`)).status]).toEqual([200, 403]);
+});
+
+test("a bucket may block SSE-C, which neither turns its default encryption on nor off", async () => {
+  await using encrypted = await ServedS3.start({}, undefined, { isEncrypted: true });
+  const block = async (server: ServedS3, EncryptionType: string, more = {}) => {
+    const body = xml("ServerSideEncryptionConfiguration", { Rule: { ...more, BlockedEncryptionTypes: { EncryptionType } } });
+    return [
+      (await server.send("PUT", "/photos?encryption", body)).status,
+      (await server.send("GET", "/photos?encryption")).status,
+    ];
+  };
+  const byDefault = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } };
+  expect(await block(s3, "SSE-C")).toEqual([200, 404]);
+  expect(await block(s3, "SSE-S3")).toEqual([400, 404]);
+  expect(await block(s3, "SSE-C", byDefault)).toEqual([400, 404]);
+  expect(await block(encrypted, "SSE-C")).toEqual([404, 404]);
+  await encrypted.send("PUT", "/photos");
+  expect(await block(encrypted, "SSE-C", byDefault)).toEqual([200, 200]);
+  expect(await block(encrypted, "NONE")).toEqual([200, 200]);
+});
+
+test("an expiration date is refused only if it is new, past and not at midnight", async () => {
+  const misread = "1970-08-25T02:41:41Z";
+  const put = (...dates: string[]) => {
+    const Rule = dates.map((date) => ({ Status: "Enabled", Expiration: { Date: date } }));
+    return s3.send("PUT", "/archive?lifecycle", xml("LifecycleConfiguration", { Rule }));
+  };
+  await s3.send("PUT", "/archive");
+  expect(await put("2140-01-01", misread)).toMatchObject({ status: 400, text: expect.stringContaining("1970-08-25") });
+  expect((await s3.send("GET", "/archive?lifecycle")).status).toBe(404);
+  const lifecycle = [{ id: "stored", prefix: "", tags: {}, expireFromMs: Date.parse(misread) }];
+  await buckets.change("archive", () => ({ lifecycle }), "test");
+  expect((await put(misread, "2020-01-01T12:00:00Z")).status).toBe(400);
+  expect((await put(misread, "2020-01-01", "2140-01-01T12:00:00Z")).status).toBe(200);
 });

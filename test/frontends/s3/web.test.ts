@@ -134,8 +134,8 @@ test("programs can go on with the region that they used with another service", a
 test("an error says what is not supported, because clients show only its message", async () => {
   const message = async (...request: Parameters<ServedS3["send"]>) => (await s3.send(...request)).xml?.textOf("Message");
   await s3.send("PUT", "/any");
-  expect(await message("PUT", "/any/a", "", { "x-amz-acl": "public-read-write" })).toBe(
-    "qdfs does not support x-amz-acl: public-read-write. The ACLs are private and public-read. A bucket policy can grant more.",
+  expect(await message("PUT", "/any/a", "", { "x-amz-acl": "log-delivery-write" })).toBe(
+    "qdfs does not support x-amz-acl: log-delivery-write. The ACLs are private and public-read. A bucket policy can grant more.",
   );
   expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption-customer-algorithm": "AES256" })).toBe(
     "qdfs does not support x-amz-server-side-encryption-customer-algorithm in this request.",

@@ -5,7 +5,7 @@ import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
 import { aclXml, cannedAclIn, isPublicAcl, isPublicObject, PUBLIC_READ } from "../../s3-protocol/canned-acl.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, targetOf } from "../../s3-protocol/target.ts";
 import type { Call, S3Response } from "./call.ts";
 import { amendObject, requiredVersion } from "./versions.ts";
@@ -14,11 +14,15 @@ import { amendObject, requiredVersion } from "./versions.ts";
 export const NO_DOCUMENT = new XmlNode("");
 /** MinIO ignores these public ACLs, too. They are refused where they would have to take effect. */
 const UNSUPPORTED_ACLS: readonly unknown[] = ["public-read-write", "authenticated-read"];
+const IGNORE_HINT =
+  " Use private or public-read, or let the bucket ignore all public ACLs: qdfs bucket set BUCKET --public-acls ignore";
 
 /** Whether the ACL is public, and is to be stored as such. @throws S3Error as isPublicAcl */
 export function publishes({ authorizer }: Call, acl: string | undefined, settings: Partial<BucketSettings>): boolean {
   const isDiscarded = authorizer.discardsPublicAcl(settings);
-  return isPublicAcl(isDiscarded && UNSUPPORTED_ACLS.includes(acl) ? PUBLIC_READ : acl, settings) && !isDiscarded;
+  const isUnsupported = UNSUPPORTED_ACLS.includes(acl);
+  if (isUnsupported && !isDiscarded) throw refused(`x-amz-acl: ${acl}`, IGNORE_HINT);
+  return isPublicAcl(isUnsupported ? PUBLIC_READ : acl, settings) && !isDiscarded;
 }
 
 /**

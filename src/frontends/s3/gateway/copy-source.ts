@@ -10,7 +10,7 @@ import { type OperationRequest, permissionFor, usedHeader } from "../../iam/need
 import type { Owners } from "../../iam/owners.ts";
 import { refuseLeftOut, versionIfAny } from "../../s3-protocol/find-version.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
-import { copySource, nameOf, type Target } from "../../s3-protocol/target.ts";
+import { copySource, isUnencodedSource, nameOf, type Target } from "../../s3-protocol/target.ts";
 import type { RequestRecord } from "../log/request-record.ts";
 
 const SOURCE = "x-amz-copy-source";
@@ -18,7 +18,7 @@ const SOURCE = "x-amz-copy-source";
 /** The source's key if its plus signs stand for spaces. Undefined: it has none, or the client writes spaces in another way. */
 export function sourceKeyWithSpaces(call: OperationRequest): string | undefined {
   const sent = usedHeader(call, SOURCE);
-  if (!sent?.includes("+") || / |%20/.test(sent)) return undefined;
+  if (!sent?.includes("+") || / |%20/.test(sent) || isUnencodedSource(sent)) return undefined;
   return copySource({ request: withSource(call.request, sent.replaceAll("+", "%20")) }).key;
 }
 

@@ -6,7 +6,7 @@ import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { canRead } from "../../s3-protocol/client-exceptions.ts";
 import { invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
-import { isTrue } from "../../s3-protocol/values.ts";
+import { isTrue, oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import type { Call, S3Response } from "./call.ts";
 
@@ -45,11 +45,18 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   const rule = (await call.document()).first("Rule");
   const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
+  const encryption = { hasBucketKey: isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled")) };
+  // Every bucket refuses customer-provided keys, so there is nothing to store about them.
+  const blocked = rule?.first("BlockedEncryptionTypes");
+  for (const { name, text } of blocked?.children ?? []) oneOf(name, text, ["SSE-C", "NONE"]);
+  if (blocked !== undefined && byDefault === undefined) {
+    await buckets.require(request.bucket);
+    return {};
+  }
   const algorithm = byDefault?.textOf("SSEAlgorithm");
   if (algorithm === undefined) throw new S3Error("MalformedXML", "The configuration needs a Rule with an SSEAlgorithm.");
   validateAlgorithm("SSEAlgorithm", algorithm);
   if (byDefault?.textOf("KMSMasterKeyID")) throw refused("KMSMasterKeyID", KMS_HINT);
-  const encryption = { hasBucketKey: isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled")) };
   await buckets.require(request.bucket);
   await requireEncryption(call);
   await buckets.change(request.bucket, () => ({ encryption }), by);

@@ -27,10 +27,24 @@ export async function getLifecycle({ buckets, request }: Call): Promise<S3Respon
   return { headers: HEADERS, body: xmlOf(lifecycle) };
 }
 
-export async function putLifecycle({ buckets, request, by, document }: Call): Promise<S3Response> {
+export async function putLifecycle({ buckets, request, by, document, nowMs }: Call): Promise<S3Response> {
   const lifecycle = rulesIn(await document());
+  refuseMisreadDates(lifecycle, (await buckets.requireCurrent(request.bucket)).lifecycle, nowMs);
   await buckets.changeEverywhere(request.bucket, () => ({ lifecycle }), by);
   return { headers: HEADERS };
+}
+
+/**
+ * boto3 reads the date "20400101" as seconds since 1970, and such a rule would empty the bucket. A date that the bucket already
+ * has is accepted, because a client sends all rules again in order to change one.
+ */
+function refuseMisreadDates(rules: readonly LifecycleRule[], stored: readonly LifecycleRule[], nowMs: number): void {
+  const storedDates = new Set(stored.map(({ expireFromMs }) => expireFromMs));
+  for (const { id, expireFromMs: dateMs } of rules) {
+    if (dateMs === undefined || dateMs > nowMs || dateMs % DAY_MS === 0 || storedDates.has(dateMs)) continue;
+    const effect = `The rule ${JSON.stringify(id)} would delete objects at once, because its date is ${new Date(dateMs).toISOString()}.`;
+    throw new S3Error("InvalidArgument", `${effect} A date in the past must be at midnight UTC. Write the date as YYYY-MM-DD.`);
+  }
 }
 
 export async function deleteLifecycle({ buckets, request, by }: Call): Promise<S3Response> {

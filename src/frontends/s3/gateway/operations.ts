@@ -269,9 +269,8 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     route: "PUT /bucket?encryption",
     action: "PutEncryptionConfiguration",
     handler: putBucketEncryption,
-    xml: xmlShape(
-      "ServerSideEncryptionConfiguration(Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm KMSMasterKeyID) BucketKeyEnabled))",
-    ),
+    xml: xmlShape(`ServerSideEncryptionConfiguration(Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm KMSMasterKeyID)
+      BucketKeyEnabled BlockedEncryptionTypes(EncryptionType*)))`),
   },
   DeleteBucketEncryption: {
     route: "DELETE /bucket?encryption",

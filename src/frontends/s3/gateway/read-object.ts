@@ -23,12 +23,30 @@ function consistency(call: Call): Pick<ReadOptions, "consistency"> {
   return { consistency: asked };
 }
 
+/**
+ * The response headers that an unsigned link may choose. Other values could make a browser render anybody's upload as a web page,
+ * or make a shared cache keep an object for longer than its owner allows.
+ */
+const HARMLESS_OVERRIDES: ReadonlyMap<string, RegExp> = new Map([
+  ["response-content-disposition", /^attachment *(?:;\P{Cc}*)?$/iu],
+  ["response-content-type", /^(?:application|binary)\/octet-stream$/i],
+  ["response-content-language", /^[\w, -]+$/],
+  ["response-cache-control", /^no-(?:cache|store)(?:, ?no-(?:cache|store))?$/i],
+]);
+
+/** @throws S3Error AccessDenied */
+function requireHarmlessOverrides(query: ReadonlyMap<string, string>): void {
+  for (const [name, value] of query) {
+    if (!name.startsWith("response-") || value === "" || HARMLESS_OVERRIDES.get(name)?.test(value)) continue;
+    const advice = "An unsigned link can ask for a download with response-content-disposition=attachment.";
+    throw new S3Error("AccessDenied", `Only a signed request can have this value of ${name}. ${advice}`);
+  }
+}
+
 export async function getObject(call: Call): Promise<S3Response> {
   const { query } = call.request;
   const target = targetOf(call);
-  // Otherwise a link with `response-content-type` could make a browser render anybody's upload as a web page.
-  if (call.signer === undefined && [...query.keys()].some((name) => name.startsWith("response-")))
-    throw new S3Error("AccessDenied", "Only a signed request can choose the headers of its answer.");
+  if (call.signer === undefined) requireHarmlessOverrides(query);
   const part = query.has("partNumber") ? partNumber(call) : undefined;
   const wanted = wantedRange(header(call, "range"));
   if (part !== undefined && wanted !== undefined)

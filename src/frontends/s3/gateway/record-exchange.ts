@@ -5,7 +5,8 @@ import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { TAGGING } from "../../s3-protocol/attributes.ts";
 import { GRANT_READ } from "../../s3-protocol/canned-acl.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { type S3Request, uriDecoded, withHeadersOfUrl } from "../../s3-protocol/request.ts";
+import { type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
+import { decodedSource } from "../../s3-protocol/target.ts";
 import { type RequestRecord, targetIn } from "../log/request-record.ts";
 import { BYPASS, type S3Response } from "./call.ts";
 import { operationOf } from "./operations.ts";
@@ -46,7 +47,7 @@ export function recordExchange(
   try {
     // A request with a wrong signature is refused before its operation is looked up.
     record.operation ||= request.method === "OPTIONS" ? "Preflight" : operationOf(withHeadersOfUrl(request)).name;
-    if (source !== undefined) record.source ??= uriDecoded(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
+    if (source !== undefined) record.source ??= decodedSource(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
   } catch {
     // A malformed request is recorded without these fields.
   }

@@ -1,6 +1,7 @@
 /** Reads and changes the tags of objects and buckets. A change creates no new version of an object. */
 
 import { checkedTags, TAGGING, type Tags, tagsIn, tagsOf, validateTags } from "../../s3-protocol/attributes.ts";
+import { canRead } from "../../s3-protocol/client-exceptions.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { targetOf } from "../../s3-protocol/target.ts";
@@ -46,7 +47,7 @@ export async function getBucketTagging({ buckets, request }: Call): Promise<S3Re
 export async function putBucketTagging({ buckets, request, by, document }: Call): Promise<S3Response> {
   const tags = bucketTagsIn((await document()).first("TagSet"));
   await buckets.change(request.bucket, () => ({ tags }), by);
-  return { status: 204 };
+  return { status: canRead(request, "noContentAfterTagging") ? 204 : 200 };
 }
 
 export async function deleteBucketTagging({ buckets, request, by }: Call): Promise<S3Response> {

@@ -18,10 +18,9 @@ const SAMPLES: Readonly<Record<string, readonly Step[]>> = {
     { ...PUT, headers: { "x-amz-write-offset-bytes": "3" } },
     { ...PUT, headers: { "content-range": "bytes 3-5/6" } },
   ],
-  "A condition, lock or range": [
+  "A condition or lock": [
     { ...DELETE, headers: { "if-unmodified-since": "Sat, 01 Jan 2000 00:00:00 GMT" } },
     { ...DELETE, headers: { "x-amz-object-lock-legal-hold": "ON" } },
-    { ...DELETE, headers: { range: "bytes=0-1" } },
   ],
   "Any other unknown": [
     { ...PUT, headers: { "x-amz-unknown": "1" } },

@@ -60,6 +60,7 @@ await step("list", async () => {
   });
 });
 await step("tags", async () => {
+  await s3.setBucketTagging(BUCKET, { team: "a" });
   await s3.setObjectTagging(BUCKET, KEY, { team: "a b" });
   same([await s3.getObjectTagging(BUCKET, KEY)].flat(2), [{ Key: "team", Value: "a b" }]);
 });
