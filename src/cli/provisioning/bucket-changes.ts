@@ -34,6 +34,7 @@ function settingsFor(values: Stated, before: BucketSettings, nowMs: number, sinc
     ...(trash !== undefined && { hasNoTrash: trash ? undefined : true }),
     ...(quota !== undefined && withQuota(quota ?? undefined)),
     ...(strict !== undefined && { strict: strict || undefined }),
+    ...(values["leading-slashes"] && { dropsLeadingSlashes: values["leading-slashes"] === "drop" || undefined }),
     ...(lock && { objectLock: requestedLock(before.objectLock, lock) }),
     ...(lifecycle && { lifecycle }),
     ...(cors && { cors }),
@@ -58,7 +59,7 @@ export async function checkBucket(
     throw place.at("object-lock").mistake("object lock cannot be turned off");
   const { versions: isVersioned, trash: hasTrash, strict: isStrict, keep: keepMs } = values;
   const options = { publicRead: values.public === "read", isVersioned, hasTrash, isStrict, keepMs, quotaBytes: undefined };
-  await checkOptions(client, name, before, options);
+  await checkOptions(client, name, before, { ...options, dropsSlashes: values["leading-slashes"] === "drop" });
   const after = {
     ...before,
     ...settingsFor(values, before, nowMs, ""),

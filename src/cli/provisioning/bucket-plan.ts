@@ -1,5 +1,7 @@
 /** Compares one bucket of a provisioning file with the store, checks its changes, and makes them. */
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { LEVEL_NOTICE } from "../../frontends/buckets/leading-slashes.ts";
 import { isPublic } from "../../frontends/iam/policy/decide.ts";
 import { Policies, type SentPolicy } from "../../frontends/iam/policy/policies.ts";
 import { policyWarnings } from "../../frontends/iam/policy/warnings.ts";
@@ -50,6 +52,7 @@ export async function planBucket(scope: BucketScope, stated: Entry<"buckets">): 
     throw place.at("policy").mistake("the public access block of the bucket forbids a public policy", "WRONG_STATE");
   const warnings = values.policy && policy ? [...policyWarnings(`the policy of the bucket ${name}`, policy)] : [];
   if (values.quota === 0) warnings.push(`with a quota of 0, the bucket ${name} cannot grow. For no quota, write "off"`);
+  if (values["leading-slashes"] === "drop" && !hasFeature(target.client.map, "leadingSlashes")) warnings.push(LEVEL_NOTICE);
   const lost = await checkBucket(target, name, values, stored?.settings, place).catch((error: unknown) => {
     throw place.located(error);
   });

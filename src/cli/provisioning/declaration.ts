@@ -173,6 +173,7 @@ function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundi
     trash: fields.get("trash", toggle),
     quota: fields.get("quota", (given, at) => (isOff(given) ? null : parseSize(amount(given, at)))),
     strict: fields.get("strict", toggle),
+    "leading-slashes": fields.get("leading-slashes", oneOf("drop", "keep")),
     keep: fields.get("keep", (given, at) => (isOff(given) ? 0 : parseKeep(amount(given, at)))),
     "object-lock": fields.get("object-lock", (given, at) => (isOff(given) ? null : objectLockIn(xmlIn(given, OBJECT_LOCK, at)))),
     lifecycle: fields.get("lifecycle", rules(LIFECYCLE, lifecycleIn)),

@@ -24,6 +24,7 @@ export function summaryOfSettings(bytes: Uint8Array): string | undefined {
       quota: quotaBytes ?? "off",
       strict: settings.strict ? "on" : undefined,
       "public-acls": settings.publicAccessBlock?.ignorePublicAcls ? "ignore" : undefined,
+      "leading-slashes": settings.dropsLeadingSlashes ? "drop" : undefined,
       lock: lock && { mode: lock.mode?.slice(0, 20), days: lock.days, years: lock.years },
       lifecycle: settings.lifecycle.length || undefined,
       cors: settings.cors.length || undefined,

@@ -117,6 +117,8 @@ export interface BucketSettings {
   readonly quotaCountsDeleted?: boolean;
   /** The rules of binding.ts bind all writers. Releases before 0.6.0 keep this field, but ignore it. */
   readonly strict?: boolean;
+  /** Gateways resolve keys as MinIO does (leading-slashes.ts). Releases before 0.7.0 keep this field, but ignore it. */
+  readonly dropsLeadingSlashes?: boolean;
   /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
   readonly encryption?: { readonly hasBucketKey: boolean };
   readonly tags?: readonly (readonly [name: string, value: string])[];
@@ -242,6 +244,7 @@ const Stored = v.looseObject({
   pausedNotifications: maybe(v.array(Notification)),
   objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count, bindsAll: Flag })),
   strict: maybe(v.literal(true)),
+  dropsLeadingSlashes: maybe(v.literal(true)),
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),
   quotaCountsDeleted: maybe(v.literal(true)),

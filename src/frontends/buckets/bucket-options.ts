@@ -31,6 +31,7 @@ export interface BucketOptions {
   readonly hasTrash: boolean | undefined;
   readonly quotaBytes: number | null | undefined;
   readonly isStrict?: boolean | undefined;
+  readonly dropsSlashes?: boolean | undefined;
 }
 
 export function optionsOf(bucket: Bucket): ShownOptions {
@@ -47,11 +48,12 @@ export function optionsOf(bucket: Bucket): ShownOptions {
 }
 
 type TypedOptions = Readonly<
-  Partial<Record<"public" | "publicAcls" | "versions" | "trash" | "quota" | "strict", string | undefined>>
+  Partial<Record<"public" | "publicAcls" | "versions" | "trash" | "quota" | "strict" | "leadingSlashes", string | undefined>>
 >;
 
 /** @throws QdfsError BAD_USAGE */
-export function parseOptions({ public: access, publicAcls, versions, trash, quota, strict }: TypedOptions): BucketOptions {
+export function parseOptions(typed: TypedOptions): BucketOptions {
+  const { public: access, publicAcls, versions, trash, quota, strict, leadingSlashes } = typed;
   const publicRead = choice("--public", access, "read", "none");
   const isVersioned = choice("--versions", versions, "on", "off");
   const hasTrash = choice("--trash", trash, "on", "off");
@@ -63,6 +65,7 @@ export function parseOptions({ public: access, publicAcls, versions, trash, quot
     isVersioned,
     hasTrash,
     isStrict: choice("--strict", strict, "on", "off"),
+    dropsSlashes: choice("--leading-slashes", leadingSlashes, "drop", "keep"),
     quotaBytes: quota === undefined ? undefined : quota.trim() === "off" ? null : parseSize(quota),
   };
 }
@@ -81,7 +84,7 @@ function choice(flag: string, value: string | undefined, yes: string, no: string
 
 /** Applies the options one by one. To apply all or none, call `checkOptions` first. @throws BucketError */
 export async function applyOptions(buckets: Buckets, name: string, options: BucketOptions, by: string): Promise<void> {
-  const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes, isStrict } = options;
+  const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes, isStrict, dropsSlashes } = options;
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
   if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
   if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
@@ -89,4 +92,6 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
   if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
   if (isStrict !== undefined) await buckets.changeEverywhere(name, () => ({ strict: isStrict || undefined }), by);
+  if (dropsSlashes !== undefined)
+    await buckets.changeEverywhere(name, () => ({ dropsLeadingSlashes: dropsSlashes || undefined }), by);
 }

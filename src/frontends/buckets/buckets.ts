@@ -171,6 +171,7 @@ export class Buckets {
     const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
       const { bytes, isPacked } = encodeSettings(settings);
       if (settings.strict) await this.#client.requireFeature("strictBuckets", "a bucket can be strict");
+      if (settings.dropsLeadingSlashes) await this.#client.requireFeature("leadingSlashes", "a bucket can drop leading slashes");
       if (isPacked) await this.#client.requireFeature("packedBucketSettings", "a bucket can have so many rules");
       return bytes;
     };

@@ -6,14 +6,15 @@ import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
 import type { BucketOptions } from "./bucket-options.ts";
 import { requireMayPublish, requireMaySuspend, requireTrashIfNeeded } from "./buckets.ts";
+import { requireMayDropSlashes } from "./leading-slashes.ts";
 import { switched } from "./versions.ts";
 
-/** @throws BucketError; QdfsError WRONG_STATE: some servers are too old */
+/** @throws BucketError; QdfsError WRONG_STATE: some servers are too old, or existing keys rule out an option */
 export async function checkOptions(
   client: Client,
   name: string,
   before: BucketSettings,
-  { publicRead, isVersioned, hasTrash, isStrict, keepMs }: BucketOptions & { readonly keepMs?: number | undefined },
+  { publicRead, isVersioned, hasTrash, isStrict, dropsSlashes, keepMs }: BucketOptions & { readonly keepMs?: number | undefined },
 ): Promise<void> {
   requireRole("change a bucket", WRITERS, client.grant);
   const nowMs = client.timeMs();
@@ -27,5 +28,6 @@ export async function checkOptions(
   };
   requireTrashIfNeeded(name, before, after, nowMs);
   if (isStrict) requireMembersKnow(await client.refreshMap(), "strictBuckets", "a bucket can be strict");
+  if (dropsSlashes && !before.dropsLeadingSlashes) await requireMayDropSlashes(client, name);
   if (keepMs) requireMembersKnow(await client.refreshMap(), "mirrorKeep", "a bucket can keep its past");
 }

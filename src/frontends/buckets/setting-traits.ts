@@ -28,6 +28,7 @@ const SETTINGS = {
   versioned: { label: "versioning", blocksRename: true, imported: "versioning", mirrored: true, saved: true, declared: true },
   quotaBytes: { label: "quota", imported: "quota", mirrored: false, saved: true, declared: true },
   strict: { label: "strict rules", ...NOT_COPIED, saved: true, declared: true },
+  dropsLeadingSlashes: { label: "leading slashes", imported: false, mirrored: true, saved: true, declared: true },
   publicRead: { label: "public access", imported: "policy", mirrored: false, saved: true, declared: true },
   publicGrants: { label: "public access", imported: "policy", mirrored: false, saved: true, declared: true },
   publicAccessBlock: { label: "public access", ...NOT_COPIED, saved: true, declared: false },

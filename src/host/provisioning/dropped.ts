@@ -16,6 +16,7 @@ const ENDINGS: Readonly<Record<string, string>> = {
   absent: "true",
   public: '"none"',
   "public-acls": '"honor"',
+  "leading-slashes": '"keep"',
   trash: '"on"',
   enabled: "true",
   expires: '"never"',

@@ -19,6 +19,7 @@ export interface BucketValues {
   /** In bytes. */
   readonly quota: number | null;
   readonly strict: boolean;
+  readonly "leading-slashes": "drop" | "keep";
   /** In milliseconds; 0 is off. */
   readonly keep: number;
   readonly "object-lock": ObjectLock | null;
@@ -88,6 +89,7 @@ const DEFAULTS: ReadonlyMap<string, unknown> = new Map(
     trash: true,
     quota: null,
     strict: false,
+    "leading-slashes": "keep",
     keep: 0,
     "object-lock": null,
     lifecycle: [],

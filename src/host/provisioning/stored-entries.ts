@@ -74,6 +74,7 @@ function bucketValues(settings: BucketSettings, nowMs: number): Omit<BucketValue
     trash: !settings.hasNoTrash,
     quota: settings.quotaBytes ?? null,
     strict: settings.strict === true,
+    "leading-slashes": settings.dropsLeadingSlashes ? "drop" : "keep",
     keep: keep !== undefined && isKeeping(keep, nowMs) ? keep.forMs : 0,
     "object-lock": objectLock ? { mode: objectLock.mode, days: objectLock.days, years: objectLock.years } : null,
     lifecycle: settings.lifecycle.map(({ isPaused, isOff, ...rule }) => ({ ...rule, ...(isOff && !isPaused && { isOff }) })),

@@ -18,6 +18,7 @@ import {
 } from "../../../frontends/buckets/bucket-options.ts";
 import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../frontends/buckets/check-options.ts";
+import { raiseLevelForSlashes } from "../../../frontends/buckets/leading-slashes.ts";
 import { openedByAcls, publicAclsOf } from "../../../frontends/buckets/public-acls.ts";
 import { unboundRulesOf } from "../../../frontends/buckets/unbound-rules.ts";
 import { type SizesByKind, usageOf } from "../../../frontends/buckets/usage.ts";
@@ -56,6 +57,9 @@ const SETTINGS_HELP = `
   With --strict on, the quota, the default retention and the read-only state of a mirror's target also bind commands such as
   \`qdfs put\`, the library, gRPC and all mounts. Clients older than 0.6.0 ignore this setting. A default retention that is added
   or changed binds all writers even without --strict.
+
+  With --leading-slashes drop, S3 requests for the key /a/b reach the object a/b, as in MinIO. Buckets that a move or an import
+  from MinIO creates start with this setting. It is refused while the key of an object begins with a slash.
 `;
 
 abstract class BucketCommand extends ClientCommand {
@@ -91,6 +95,9 @@ abstract class BucketSettingsCommand extends BucketCommand {
   });
   readonly quota = Option.String("--quota", { description: "SIZE|off maximum size of the bucket" });
   readonly strict = Option.String("--strict", { description: "on|off whether the bucket's rules bind all writers" });
+  readonly leadingSlashes = Option.String("--leading-slashes", {
+    description: "drop|keep whether the S3 key /a means a, as in MinIO",
+  });
   readonly keep = Option.String("--keep", {
     description: "DURATION|off how long to keep everything that is deleted or overwritten, for point-in-time recovery",
   });
@@ -106,6 +113,7 @@ abstract class BucketSettingsCommand extends BucketCommand {
   /** Applies the options to an existing bucket, and prints its row. */
   protected async apply(buckets: Buckets, client: Client, output: Output, name: string, options: Settings): Promise<void> {
     const { keepMs, hasTrash } = options;
+    if (options.dropsSlashes) await raiseLevelForSlashes(client, (text) => output.notice(text));
     const steps = [() => applyOptions(buckets, name, options, author()), () => setKeep(client, output, name, keepMs)];
     // A bucket with --keep needs its trash.
     for (const step of hasTrash === false ? steps.toReversed() : steps) await step();
@@ -196,7 +204,7 @@ class BucketSetCommand extends BucketSettingsCommand {
     if (!this.restartWindow && Object.values(options).every((option) => option === undefined))
       throw new QdfsError(
         "BAD_USAGE",
-        "bucket set needs a setting: --public, --public-acls, --versions, --keep, --trash, --quota or --strict",
+        "bucket set needs a setting: --public, --public-acls, --versions, --keep, --trash, --quota, --strict or --leading-slashes",
       );
     return await this.withBuckets(name, async (buckets, client) => {
       await checkOptions(client, name, await buckets.requireCurrent(name), options);
@@ -306,6 +314,7 @@ function rowOf(bucket: Bucket, nowMs: number): Row {
     ...optionsOf(bucket),
     ...(isKeeping(bucket.keep, nowMs) && { keepMs: bucket.keep?.forMs }),
     ...(bucket.strict && { strict: true }),
+    ...(bucket.dropsLeadingSlashes && { leadingSlashes: "drop" }),
     ...(openedByAcls(bucket) && { publicByAcl: true }),
   };
 }
@@ -326,6 +335,7 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
 
 const KEEP_COLUMN = { title: "keep", cell: ({ keepMs }: Row) => (keepMs ? formatDuration(keepMs) : "off") };
 const STRICT_COLUMN = { title: "strict", cell: ({ strict }: Row) => (strict ? "on" : "off") };
+const SLASHES_COLUMN = { title: "leading slashes", cell: ({ leadingSlashes }: Row) => leadingSlashes ?? "keep" };
 const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null, movedBytes: null };
 const SIZE_COLUMNS = (
   [
@@ -343,6 +353,7 @@ interface Row extends ShownOptions, Partial<Record<keyof SizesByKind, number | n
   readonly createdAt: string | null;
   readonly keepMs?: number;
   readonly strict?: boolean;
+  readonly leadingSlashes?: "drop";
   readonly publicByAcl?: boolean;
 }
 
@@ -359,6 +370,7 @@ function list(output: Output, rows: readonly Row[], more: typeof SIZE_COLUMNS = 
       ...more,
       ...(rows.some(({ keepMs }) => keepMs) ? [KEEP_COLUMN] : []),
       ...(rows.some(({ strict }) => strict) ? [STRICT_COLUMN] : []),
+      ...(rows.some(({ leadingSlashes }) => leadingSlashes) ? [SLASHES_COLUMN] : []),
     ];
     output.text(table(rows, columns));
   }

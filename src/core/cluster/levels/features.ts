@@ -59,6 +59,8 @@ const FEATURES = {
   editors: { scale: "storeLevel", level: 4 },
   /** A bucket can have the setting `strict`, which the gRPC service `Files` of an older server would ignore. */
   strictBuckets: { scale: "storeLevel", level: 4 },
+  /** A bucket can have the setting `dropsLeadingSlashes`, which the gateway of an older server would ignore. */
+  leadingSlashes: { scale: "storeLevel", level: 5 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

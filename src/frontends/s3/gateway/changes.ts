@@ -40,7 +40,7 @@ export async function getChanges(call: Call): Promise<S3Response> {
   // A restore always causes a gap, and this gateway may still have the map from before it.
   if (gap) await client.refreshMap();
   // A bucket that is only a directory has no settings, and no fixed time of creation.
-  const { versioned = [], createdAtMs, copyOf } = (await buckets.readSettings(bucket)) ?? {};
+  const { versioned = [], createdAtMs, copyOf, dropsLeadingSlashes = false } = (await buckets.readSettings(bucket)) ?? {};
   const keys = paths.map((path) => path.slice(markerOf(`/${bucket}`).length)).filter((key) => key !== "");
   return {
     body: xml("ChangesResult", {
@@ -49,6 +49,7 @@ export async function getChanges(call: Call): Promise<S3Response> {
       // A mirror that has ended matters only to the first request, which always gets a gap.
       Mirror: copyOf !== undefined || gap ? await mirrorOf(call, createdAtMs) : undefined,
       Versioning: statusOf(versioned),
+      DropsLeadingSlashes: dropsLeadingSlashes,
       RestoreId: client.map.restoredBy || NEVER_RESTORED,
       Position: position,
       IsGap: gap,

@@ -12,6 +12,7 @@ import { outcomeOf, recordObject } from "../log/request-record.ts";
 import { BYPASS, type Call, type S3Response } from "./call.ts";
 import { IF_SIZE } from "./conditions.ts";
 import { deleteObject } from "./objects.ts";
+import { resolveKey } from "./resolve-keys.ts";
 
 const KEYS_MAX = 1_000;
 /** Each object is authorized like a single delete. */
@@ -47,14 +48,16 @@ export async function deleteObjects(call: Call): Promise<S3Response> {
 
 /** Each object may have conditions, like a single delete. Returns an element named Deleted or Error. */
 async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
-  const [Key = "", etag, size, VersionId] = ["Key", "ETag", "Size", "VersionId"].map((name) => object.textOf(name));
+  const [sentKey = "", etag, size, VersionId] = ["Key", "ETag", "Size", "VersionId"].map((name) => object.textOf(name));
   const headers = new Map([...call.request.headers].filter(([name]) => name === BYPASS));
   if (etag !== undefined) headers.set("if-match", etag);
   if (size !== undefined) headers.set(IF_SIZE, size.trim());
   const query = new Map(VersionId === undefined ? [] : [["versionId", VersionId]]);
-  const request = { ...call.request, method: "DELETE", key: Key, headers, query };
+  let Key = sentKey;
   try {
     if (Key === "") throw new S3Error("InvalidArgument", "The key of an object is missing.");
+    Key = await resolveKey(call.owners, { bucket: call.request.bucket, key: sentKey, versionId: VersionId });
+    const request = { ...call.request, method: "DELETE", key: Key, headers, query };
     const authorizer = call.authorizer.asIf({ request, operation });
     const store = await authorizer.permit();
     const { headers: done = {} } = await deleteObject({ ...call, ...store, request, authorizer });

@@ -47,6 +47,7 @@ import { acceptedRequest, operationOf } from "./operations.ts";
 import { isPageRead, servePage } from "./pages.ts";
 import { recordDocument, recordExchange } from "./record-exchange.ts";
 import { RefusalLog } from "./refusal-log.ts";
+import { mayHaveLeadingSlash, resolveKey, resolveKeys } from "./resolve-keys.ts";
 import type { Siblings } from "./siblings.ts";
 import { headersOfView, mayNameView, Views } from "./views.ts";
 
@@ -335,8 +336,10 @@ export class Gateway {
     const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
     recordSigner(record, put.signer);
     if (record !== undefined) record.key = form.request.key;
+    // The response names the key under which the object is stored.
+    const stored = { ...form.request, key: await resolveKey(owners, form.request) };
     const { headers } = await carryOut({ ...common, ...put }, arrival);
-    const { status, location, body } = formAnswer(form, headers?.etag ?? "", common.origin);
+    const { status, location, body } = formAnswer({ ...form, request: stored }, headers?.etag ?? "", common.origin);
     return { status, headers: { ...headers, location }, body };
   }
 
@@ -485,6 +488,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   if (received.record !== undefined) received.record.operation ||= name;
   const named = { request: acceptedRequest(received.request, operation), operation };
   let request = mayNameView(named) ? await views.resolve(named, received.record) : named.request;
+  if (mayHaveLeadingSlash(named)) request = await resolveKeys(owners, { request, operation }, received.record);
   const spacedKey = sourceKeyWithSpaces(named);
   if (spacedKey !== undefined)
     request = await chooseCopySource(owners, { ...arrival, request, operation, signer, nowMs }, spacedKey, received.record);

@@ -221,7 +221,7 @@ export class Follower {
   async #prepareTarget(stored: MirrorState, page: Changes | undefined): Promise<MirrorTarget> {
     const fetchesEarlier = isRepairRequested(stored) && (await keepsAllVersions(this.#parts));
     const hasVersions = page?.hasVersions ?? (await hasVersioning(this.#parts.source));
-    await this.#keepSettings(hasVersions, page !== undefined);
+    await this.#keepSettings(hasVersions, page);
     this.#lease.note({ everyMs: page === undefined ? this.#options.everyMs : undefined });
     return new MirrorTarget(this.#parts, { hasVersions, fetchesEarlier });
   }
@@ -258,9 +258,9 @@ export class Follower {
   }
 
   /** Versioning must be on here before the first version of a source that has turned it on is copied. */
-  async #keepSettings(hasVersions: boolean, hasFeed: boolean): Promise<void> {
+  async #keepSettings(hasVersions: boolean, feed: Changes | undefined): Promise<void> {
     if (hasVersions === this.#hadVersions && !this.#isDue("settings")) return;
-    const { unreadable, withheld } = await copySettings(this.#parts, { hasVersions, hasFeed }, (what) => {
+    const { unreadable, withheld } = await copySettings(this.#parts, { hasVersions, feed }, (what) => {
       if (!this.#said.has(what) && this.#said.size < FAILED_MAX) this.#options.say(what, true);
       if (this.#said.size < FAILED_MAX) this.#said.add(what);
     });

@@ -1,11 +1,12 @@
 /**
- * Keeps the settings of a copy in step with those of its source: versioning, object lock, tags and lifecycle rules. None of them
- * may let the source destroy anything here. So versioning and object lock are never turned off, and the source's lifecycle rules
- * are stored disabled. Policies, public access and notifications are not copied, so the copy is private.
+ * Keeps the settings of a copy in step with those of its source: versioning, object lock, tags, lifecycle rules and leading
+ * slashes. None of them may let the source destroy anything here. So versioning and object lock are never turned off, and the
+ * source's lifecycle rules are stored disabled. Policies, public access and notifications are not copied, so the copy is private.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { tryLevelForSlashes } from "../../buckets/leading-slashes.ts";
 import { ruleKey, type WithheldSettings } from "../../buckets/mirrors.ts";
 import type { MirroredSettings } from "../../buckets/setting-traits.ts";
 import { statusOf } from "../../buckets/versions.ts";
@@ -15,7 +16,7 @@ import { objectLockIn } from "../gateway/object-lock.ts";
 import { bucketTagsIn } from "../gateway/tags.ts";
 import { importedRules } from "../import/lifecycle.ts";
 import { ALWAYS_VERSIONED, isUnreadable, whyInvalid } from "../import/settings.ts";
-import type { MirrorSource } from "./source.ts";
+import type { Changes, MirrorSource } from "./source.ts";
 import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 const SETTINGS = {
@@ -53,11 +54,11 @@ export async function unreadableOfObjects(source: MirrorSource, hasVersions: boo
 
 /**
  * Returns what the key may not read, and what is withheld until the mirror ends. `onSkipped` is called with everything that
- * cannot be copied, and why.
+ * cannot be copied, and why, and when the store level rises.
  */
 export async function copySettings(
   parts: MirrorParts,
-  { hasVersions, hasFeed }: { readonly hasVersions: boolean; readonly hasFeed: boolean },
+  { hasVersions, feed }: { readonly hasVersions: boolean; readonly feed: Changes | undefined },
   onSkipped: (what: string) => void,
 ): Promise<{ readonly unreadable: string[]; readonly withheld: WithheldSettings }> {
   const { client, runtime, source, bucket } = parts;
@@ -80,10 +81,13 @@ export async function copySettings(
   const rules = await read("lifecycle", importedRules);
   const isSuspended = hasVersions && (await read("versioning", (node) => node.textOf("Status"))) === "Suspended";
   // In a restore, the source is itself a copy, and knows what the original had.
-  const inherited = hasFeed && (hasVersions || rules) ? (await source.changes(""))?.mirror?.withheld : undefined;
+  const inherited = feed && (hasVersions || rules) ? (await source.changes(""))?.mirror?.withheld : undefined;
   const enabled = rules?.filter(({ isOff }) => !isOff).map(ruleKey) ?? [];
   const waiting = enabled.length > 0 ? enabled : (rules ?? []).map(ruleKey).filter((key) => inherited?.rules.includes(key));
   for (const what of unreadable) onSkipped(`not copied, because the key may not read it: ${what}`);
+  const obstacle = feed?.dropsLeadingSlashes ? await tryLevelForSlashes(client, onSkipped) : undefined;
+  if (obstacle !== undefined) onSkipped(`the setting --leading-slashes is not copied yet: ${obstacle}`);
+  const dropsSlashes = obstacle === undefined ? feed?.dropsLeadingSlashes : undefined;
   const changed = (own: BucketSettings): Partial<BucketSettings> => {
     if (own.copyOf === undefined) return {}; // the mirror has ended
     const mirrored: MirroredSettings = {
@@ -92,6 +96,7 @@ export async function copySettings(
       objectLock: objectLock
         ? { ...objectLock, bindsAll: objectLock.mode ? own.objectLock?.bindsAll : undefined }
         : own.objectLock,
+      dropsLeadingSlashes: (dropsSlashes ?? own.dropsLeadingSlashes) || undefined,
       tags: tags ?? own.tags,
       lifecycle: rules && !hasOwnRules(own) ? rules.map((rule) => ({ ...rule, isOff: true })) : own.lifecycle,
     };

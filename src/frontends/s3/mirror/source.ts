@@ -43,6 +43,8 @@ export interface Changes {
   readonly identity: Identity;
   readonly mirror?: SourceMirror | undefined;
   readonly hasVersions: boolean;
+  /** Releases before 0.7.0 do not report this setting. */
+  readonly dropsLeadingSlashes?: boolean | undefined;
   /** Changes whenever the cluster is restored from a snapshot. Release 0.3.0 does not report it. */
   readonly restoreId?: string | undefined;
   readonly position: string;
@@ -125,6 +127,7 @@ const Page = v.object({
   ClusterId: Text,
   CreationDate: v.optional(Text),
   Versioning: v.optional(Text),
+  DropsLeadingSlashes: v.optional(Flag),
   RestoreId: v.optional(v.pipe(Text, v.maxLength(200))),
   Position: v.pipe(Text, v.maxLength(200)),
   IsGap: Flag,
@@ -152,6 +155,7 @@ function parseChanges(node: XmlNode): Changes {
     identity: { clusterId: page.ClusterId, createdAt: page.CreationDate },
     mirror: node.all("Mirror").map(parseMirror)[0],
     hasVersions: page.Versioning !== undefined,
+    dropsLeadingSlashes: page.DropsLeadingSlashes,
     restoreId: page.RestoreId,
     position: page.Position,
     isGap: page.IsGap,

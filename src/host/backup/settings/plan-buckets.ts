@@ -198,6 +198,7 @@ function privateBucket(name: string, origins: readonly SavedBucket[], placement:
     versioned: bucketIn(placement.from) === "" && versioned.length > 0 ? [{ fromMs: 0 }] : versioned,
     objectLock: all.some((one) => one.objectLock) ? {} : undefined,
     encryption: all.find((one) => one.encryption)?.encryption,
+    dropsLeadingSlashes: origins.length === 1 && placement.to === `/${name}/` ? all[0]?.dropsLeadingSlashes : undefined,
     hasDeny: Statement.length > 0 || undefined,
   });
   if (Statement.length === 0) return { name, settings };

@@ -1,0 +1,83 @@
+/**
+ * The bucket setting `dropsLeadingSlashes`. MinIO stores the key `/a/b` as `a/b` and serves it under both names, while Amazon S3
+ * has two objects. Gateways apply the setting in s3/gateway/resolve-keys.ts.
+ */
+import type { Client } from "../../client/client.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { markerOf } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
+import { hasFeature, levelFor } from "../../core/cluster/levels/features.ts";
+import { requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
+import { type Buckets, requireComplete } from "./buckets.ts";
+
+const WHAT = "a bucket can drop leading slashes";
+const KEYS_SHOWN_MAX = 20;
+
+export const LEVEL_NOTICE =
+  `a bucket that drops the leading slashes of keys, as MinIO does, raises the store level to ${levelFor("leadingSlashes")}, ` +
+  "so the servers cannot go back to 0.6.0";
+
+/** A move creates many buckets at once, but reports the new level only once. */
+const informed = new WeakSet<Client>();
+
+/** In a key that begins with a slash, MinIO also merges repeated slashes. A key that has nothing but slashes is not changed. */
+export function withoutLeadingSlashes(key: string): string {
+  return key.startsWith("/") ? key.replace(/\/+/g, "/").slice(1) || key : key;
+}
+
+/** @throws QdfsError WRONG_STATE: a server is too old, or some keys begin with a slash; BucketError ServiceUnavailable */
+export async function requireMayDropSlashes(client: Client, bucket: string): Promise<void> {
+  requireMembersKnow(await client.refreshMap(), "leadingSlashes", WHAT);
+  const marker = markerOf(`/${bucket}`);
+  const { entries, more, incomplete } = await client.names(`${marker}/`, { limit: KEYS_SHOWN_MAX });
+  const keys = entries.map(({ name }) => name.slice(marker.length)).filter((key) => withoutLeadingSlashes(key) !== key);
+  if (keys.length === 0 && !more) return requireComplete(incomplete);
+  const shown = `${keys.map((key) => JSON.stringify(key)).join(", ")}${more ? " and others" : ""}`;
+  throw new QdfsError("WRONG_STATE", `the bucket ${bucket} cannot drop leading slashes while it has the keys ${shown}`, {
+    keys,
+    hint: "With an S3 client, delete these objects or move them to keys without the slash. If both keys exist, compare them first",
+  });
+}
+
+/** Raises the store level if necessary, and says so. @throws QdfsError WRONG_STATE: a server is too old */
+export async function raiseLevelForSlashes(client: Client, say: (text: string) => void): Promise<void> {
+  if (hasFeature(client.map, "leadingSlashes")) return;
+  await client.requireFeature("leadingSlashes", WHAT);
+  if (!informed.has(client)) say(LEVEL_NOTICE);
+  informed.add(client);
+}
+
+/** As `raiseLevelForSlashes`, for work that continues without the setting. Returns why the level cannot rise, if it cannot. */
+export async function tryLevelForSlashes(client: Client, say: (text: string) => void): Promise<string | undefined> {
+  try {
+    await raiseLevelForSlashes(client, say);
+    return undefined;
+  } catch (error) {
+    if (codeOf(error) !== "WRONG_STATE") throw error;
+    return messageOf(error);
+  }
+}
+
+/** Creates the bucket that receives a bucket of MinIO. An existing bucket stays as it is, because programs may rely on it. */
+export async function createForMinio(
+  { client, buckets, by }: { readonly client: Client; readonly buckets: Buckets; readonly by: string },
+  name: string,
+  say: (text: string) => void,
+): Promise<void> {
+  try {
+    const existing = await buckets.requireCurrent(name).catch((error: unknown) => {
+      if (error instanceof BucketError && error.code === "NoSuchBucket") return undefined;
+      throw error;
+    });
+    // An earlier import has given the advice below.
+    if (existing?.dropsLeadingSlashes || existing?.hasMinioAcls) return;
+    const obstacle = existing === undefined ? await tryLevelForSlashes(client, say) : "it existed before";
+    if (obstacle === undefined) return await buckets.create(name, by, false, { dropsLeadingSlashes: true });
+    const command = shellCommand`qdfs bucket set ${name} --leading-slashes drop`;
+    say(`unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`);
+  } catch (error) {
+    // Somebody else has just created the bucket, or the name is only valid for a directory.
+    if (!(error instanceof BucketError && ["BucketAlreadyOwnedByYou", "InvalidBucketName"].includes(error.code))) throw error;
+  }
+}
