@@ -119,8 +119,10 @@ export class Connection {
   readonly #tls: { readonly ca?: string };
   #hasAnswered = false;
   #givenUp = 0;
-  /** Whether an answer has named MinIO as its server. A proxy may hide that. */
+  /** Whether an answer has named MinIO or its fork Silo as its server. A proxy may hide that. */
   isMinio = false;
+  /** Whether an answer has come from AWS, Ceph or qdfs, in which a public ACL takes effect. */
+  honorsAcls = false;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -162,7 +164,8 @@ export class Connection {
     const answer = await this.#send(route, path, range);
     this.#hasAnswered = true;
     const { statusCode: status = 0, headers } = answer;
-    this.isMinio ||= /^minio/i.test(String(headers.server));
+    this.isMinio ||= /^(minio|silo\b)/i.test(String(headers.server));
+    this.honorsAcls ||= /^(AmazonS3|Ceph Object Gateway)/.test(String(headers.server)) || "x-qdfs-guarantee" in headers;
     if (status === 200 || (status === 206 && range !== undefined)) return answer;
     throw refusalOf(status, headers, await this.#documentIn(answer), isForeignRefusal(answer) ? what + route.note : what);
   }

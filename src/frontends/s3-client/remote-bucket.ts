@@ -49,6 +49,10 @@ export class RemoteBucket implements SourceBucket {
     return this.#connection.isMinio;
   }
 
+  get honorsAcls(): boolean {
+    return this.#connection.honorsAcls;
+  }
+
   /**
    * For each object whose key begins with `prefix`: its current version, or all its versions and delete markers, oldest first.
    * The keys come in any order. It ends only after the page that says that it is the last.

@@ -50,7 +50,7 @@ export interface ImportContext {
   readonly by: string;
   /** Called with each setting that cannot be copied. By default, a policy counts as a failure, and the others are notices. */
   readonly onSkipped?: (setting: ImportedSetting, why: string) => void;
-  /** Called with each warning about the bucket's policy. By default, they are notices. */
+  /** Called with each warning about the bucket's policy or ACLs. By default, they are notices. */
   readonly onWarning?: (warning: string) => void;
   /** Called when all versions of an object are stored, or were there already. */
   readonly onCopied?: (pair: Pair) => void;
@@ -101,7 +101,10 @@ async function copyAll(
   const bounds = { ...BOUNDS, count: smallInFlight };
   const weightOf = (pair: Pair): number =>
     weigh(pair) * pair.versions.length <= SMALL_BYTES_MAX ? 0 : Math.max(weigh(pair), BOUNDS.weight / inFlight);
-  await inParallel(pairs, bounds, weightOf, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
+  await inParallel(pairs, bounds, weightOf, async (pair) => {
+    await settings.prepareTarget();
+    await report.attempt(pair.path, () => copyObject(job, pair));
+  });
   if (hasVersions && !remote.isListingExact && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
   if (unlisted !== undefined && unlisted.size > 0) await deleteUnlisted(job, unlisted);
   await settings.finish();

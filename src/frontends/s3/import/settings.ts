@@ -7,13 +7,14 @@ import type { Client } from "../../../client/client.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { withQuota } from "../../buckets/bucket-sizes.ts";
 import { Buckets } from "../../buckets/buckets.ts";
-import { asOnMinio } from "../../buckets/minio-acls.ts";
+import { keepUploadsPrivate } from "../../buckets/minio-acls.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
 import type { Caller } from "../../iam/policy/decide.ts";
 import { widenedAction } from "../../iam/policy/minio-rights.ts";
@@ -58,7 +59,7 @@ export interface SettingsImportParts extends Scope {
   readonly policyAuthor?: PolicyAuthor;
   /** Called with what cannot be copied, and why. */
   readonly onSkipped: (what: string, setting: ImportedSetting) => void;
-  /** Called for each part of an imported policy that never matches. */
+  /** Called for each part of an imported policy that never matches, and when the bucket begins to ignore public ACLs. */
   readonly onWarning?: (warning: string) => void;
 }
 
@@ -163,6 +164,7 @@ export class SettingsImport {
   readonly #parts: SettingsImportParts;
   readonly #buckets: Buckets;
   #versioning: string | undefined;
+  #prepared: Promise<void> | undefined;
   /** True if `begin` has found the target bucket without any version. It looks only if times are kept. */
   wasEmpty = false;
 
@@ -220,14 +222,52 @@ export class SettingsImport {
     });
   }
 
+  /**
+   * Runs once, after the source has answered a listing and before an object is stored. An interrupted import could not do this
+   * later, because it cannot tell the bucket that it has created from one that is in use.
+   */
+  prepareTarget(): Promise<void> {
+    this.#prepared ??= this.#prepareTarget();
+    return this.#prepared;
+  }
+
+  async #prepareTarget(): Promise<void> {
+    const { remote, directory, dryRun, by, onWarning } = this.#parts;
+    const [, bucket = ""] = directory.split("/");
+    if (dryRun || remote.honorsAcls || !isBucketName(bucket)) return;
+    const isMinioBucket = remote.isMinio && this.#isWholeBucket();
+    if (!isMinioBucket && !(await this.#isUnused(bucket))) return;
+    try {
+      await keepUploadsPrivate(this.#buckets, await this.#bucket(), by, onWarning);
+    } catch (error) {
+      // An editor may import objects, but may not change settings.
+      if (isMinioBucket || codeOf(error) !== "NOT_ALLOWED") throw error;
+      const command = shellCommand`qdfs bucket set ${bucket} --public-acls ignore`;
+      onWarning?.(
+        `this token may not make the bucket ignore public ACLs. If the source ignores them, have a writer run: ${command}`,
+      );
+    }
+  }
+
+  /** Whether the bucket is missing or empty. False for a token that is confined to a part of the bucket. */
+  async #isUnused(bucket: string): Promise<boolean> {
+    const marker = markerOf(`/${bucket}`);
+    try {
+      const { versioned = [] } = (await this.#buckets.readSettings(bucket)) ?? {};
+      return !(await this.#buckets.hasVersions(versioned, marker, marker));
+    } catch (error) {
+      if (codeOf(error) !== "NOT_ALLOWED") throw error;
+      return false;
+    }
+  }
+
   /** Runs after the last object. The lifecycle rules come last, because they may delete objects at once. */
   async finish(): Promise<void> {
     const { by, directory, dryRun, keep = {} } = this.#parts;
     if (dryRun) return;
     // The bucket must exist even if it has no objects.
     if (directory !== ROOT) await this.#bucket();
-    if (this.#parts.remote.isMinio && this.#isWholeBucket() && isBucketName(directory.slice(1)))
-      await this.#buckets.change(directory.slice(1), asOnMinio, by);
+    await this.prepareTarget();
     if (keep.tags) await this.#store("tagging", () => this.#copyTags());
     if (keep.quota) await this.#store("quota", () => this.#copyQuota());
     if (keep.policy) await this.#store("policy", () => this.#copyPolicy());

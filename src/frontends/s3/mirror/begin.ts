@@ -8,7 +8,7 @@ import { markerOf } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
-import { asOnMinio } from "../../buckets/minio-acls.ts";
+import { keepUploadsPrivate } from "../../buckets/minio-acls.ts";
 import { completeAtMs, type MirrorState, Mirrors, mirrorRegister } from "../../buckets/mirrors.ts";
 import { currentVersion, storedId } from "../../buckets/versions.ts";
 import { Windows } from "../../buckets/windows.ts";
@@ -17,6 +17,7 @@ import { BOUNDS } from "../import/copy-bucket.ts";
 import { isCopy, matcher, ownOrigin, timeOf } from "../import/matching.ts";
 import { filesIn, keyOf, pairsOf } from "../import/pairing.ts";
 import { ancestorsOf, copiedFromHereAtMs, isHere, OwnCopy, refuseLoop } from "./ancestry.ts";
+import type { FollowOptions } from "./follower.ts";
 import { hasVersioning } from "./settings.ts";
 import { MIRROR_AUTHOR, type MirrorParts, throwIfAborted } from "./target.ts";
 
@@ -31,7 +32,11 @@ export interface BeginOptions {
  * Stores the first state of a mirror. `ended`: the state of the bucket's earlier mirror.
  * @throws QdfsError WRONG_STATE: the bucket has other content; BAD_USAGE: it is the source; and what the source answers
  */
-export async function beginMirror(parts: MirrorParts, ended: MirrorState | undefined, options: BeginOptions): Promise<void> {
+export async function beginMirror(
+  parts: MirrorParts,
+  ended: MirrorState | undefined,
+  options: BeginOptions & Pick<FollowOptions, "say">,
+): Promise<void> {
   const isAgain = ended !== undefined;
   const { client, runtime, source, bucket } = parts;
   const feed = await source.changes("");
@@ -61,7 +66,7 @@ export async function beginMirror(parts: MirrorParts, ended: MirrorState | undef
   await buckets.create(bucket, MIRROR_AUTHOR).catch((error: unknown) => {
     if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
   });
-  if (source.isMinio) await buckets.change(bucket, asOnMinio, MIRROR_AUTHOR);
+  if (source.isMinio || (isEmpty && !source.honorsAcls)) await keepUploadsPrivate(buckets, bucket, MIRROR_AUTHOR, options.say);
   const first: MirrorState = {
     source: source.address,
     ancestors: feed && ancestorsOf(parts, feed),

@@ -1,0 +1,90 @@
+/** An import or a mirror must not publish uploads whose public ACLs the source has ignored. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
+import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
+import { withIgnoredAcls } from "../../../../src/frontends/buckets/minio-acls.ts";
+import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
+import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
+import { PATIENCE_MS } from "../../../support/harness.ts";
+import { BUCKET, openSite } from "../mirror/site.ts";
+import { ServedS3 } from "../served.ts";
+
+setDefaultTimeout(PATIENCE_MS);
+const runtime = realRuntime("quiet");
+let s3: ServedS3;
+
+beforeAll(async () => {
+  s3 = await ServedS3.start();
+  await s3.send("PUT", "/old");
+  await s3.send("PUT", "/old/a", "a");
+});
+afterAll(() => s3[Symbol.asyncDispose]());
+
+const sourceAt = (endpoint = s3.gateway.endpoint) =>
+  new RemoteBucket({ ...s3.gateway, endpoint: new URL(endpoint), bucket: "old", runtime });
+const unknownSource = () => Object.defineProperty(sourceAt(), "honorsAcls", { value: false });
+const settingsOf = (bucket: string) => new Buckets(s3.client, runtime).readSettings(bucket);
+const ignoresAcls = async (bucket: string) => (await settingsOf(bucket))?.publicAccessBlock?.ignorePublicAcls === true;
+
+/** Returns the notices. */
+async function importInto(directory: string, { remote = unknownSource(), dryRun = false, onCopied = () => {} } = {}) {
+  const notices: string[] = [];
+  const output = { row() {}, notice: (text) => notices.push(text) };
+  const context = { output, report: { failed: 0, attempt: (_, work) => work() }, progress: { advance() {} }, by: "", onCopied };
+  await copyBucket(s3.client, { remote, bucket: "old", prefix: "", runtime, directory, dryRun }, context);
+  return notices;
+}
+
+test.each([
+  ["MinIO", true, false],
+  ["Silo", true, false],
+  ["RustFS", false, false],
+  ["", false, false],
+  ["AmazonS3", false, true],
+  ["Ceph Object Gateway (squid)", false, true],
+])("the Server header %j tells whether a source is MinIO, and whether it honors ACLs", async (server, isMinio, honorsAcls) => {
+  const fetch = () => new Response("<VersioningConfiguration/>", { headers: server ? { server } : {} });
+  await using service = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  const remote = sourceAt(service.url.href);
+  await remote.setting("versioning");
+  expect([remote.isMinio, remote.honorsAcls]).toEqual([isMinio, honorsAcls]);
+});
+
+test("uploads stay private in a bucket from an unknown service, and the import says so once", async () => {
+  expect(await importInto("/fresh", { dryRun: true })).toEqual([]);
+  expect(await settingsOf("fresh")).toBeUndefined();
+  expect(await importInto("/fresh")).toEqual([expect.stringContaining("qdfs bucket set fresh --public-acls honor")]);
+  expect(await importInto("/fresh")).toEqual([]);
+  expect((await s3.send("PUT", "/fresh/b", "b", { "x-amz-acl": "public-read" })).status).toBe(200);
+  expect((await fetch(`${s3.gateway.endpoint}/fresh/b`)).status).toBe(403);
+});
+
+test("an empty target, a new bucket around the target, and the target of an interrupted import ignore public ACLs", async () => {
+  await s3.send("PUT", "/empty");
+  await importInto("/empty");
+  await importInto("/around/folder");
+  const onCopied = () => {
+    throw new Error("interrupted");
+  };
+  await expect(importInto("/halfway", { onCopied })).rejects.toThrow("interrupted");
+  expect(await Promise.all(["empty", "around", "halfway"].map(ignoresAcls))).toEqual([true, true, true]);
+});
+
+test("a bucket from qdfs, one that is in use, and one that has chosen still honor public ACLs", async () => {
+  expect(await importInto("/used", { remote: sourceAt() })).toEqual([]);
+  expect(await importInto("/used")).toEqual([]);
+  await new Buckets(s3.client, runtime).create("chosen", "", false, withIgnoredAcls({}, false));
+  expect(await importInto("/chosen")).toEqual([]);
+  expect(await Promise.all(["used", "chosen"].map(ignoresAcls))).toEqual([false, false]);
+});
+
+test.each([false, true])("a mirror's bucket honors public ACLs only if its source does (%p)", async (honorsAcls) => {
+  const site = await openSite({ hasFeed: honorsAcls });
+  Object.assign(site.source, { honorsAcls });
+  const said: string[] = [];
+  await site.start({ say: (text) => said.push(text) });
+  await site.caughtUp();
+  const { publicAccessBlock } = await site.until(site.buckets.readSettings(BUCKET));
+  expect(publicAccessBlock?.ignorePublicAcls ?? false).toBe(!honorsAcls);
+  expect(said.filter((text) => text.includes("--public-acls honor"))).toHaveLength(honorsAcls ? 0 : 1);
+});
