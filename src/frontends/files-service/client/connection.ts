@@ -22,8 +22,6 @@ const SMALL_CALLS_MAX = 64;
 const LONG_STREAMS_MAX = 2;
 const STREAMS_MAX = 8;
 const LONG_STREAM_BYTES = 4 * MIB;
-/** How many buffers of its size a message leaves to the garbage collector. */
-const COPIES = 3;
 
 interface Server {
   readonly channel: FilesChannel;
@@ -87,7 +85,7 @@ export class Connection {
 
   /** Streams report their content here, which keeps the memory of the process small. */
   moved(sizeBytes: number): void {
-    this.#collector.moved(COPIES * sizeBytes);
+    this.#collector.moved(sizeBytes);
   }
 
   /** Calls in progress fail. */
