@@ -1,5 +1,5 @@
 /** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
-import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { closeSync, existsSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { loadLibc } from "../../adapters/runtime/libc.ts";
@@ -65,6 +65,11 @@ export function withDescendants(pid: number): readonly number[] {
 /** The processes' memory, excluding mapped files such as executables and databases, which the kernel can evict. */
 export function memoryMib(pids: readonly number[]): number {
   return sumOf(pids, "status", "RssAnon") / 1024;
+}
+
+/** The most resident memory that a process has had so far, including its executable. It is 0 once the process has ended. */
+export function peakMemoryMib(pid: number): number {
+  return existsSync(`/proc/${pid}`) ? sumOf([pid], "status", "VmHWM") / 1024 || 0 : 0;
 }
 
 /** Bytes that the processes have caused to be written to disks. */

@@ -26,7 +26,7 @@ It needs Linux, a quiet machine and 40 GB in build/. Programs that are not on th
   --rounds N        the number of rounds, whose medians the tables show
   --seconds S       the duration of each load in a round
   --objects N       the number of objects or files
-  --mib N           the MiB of data on the disk that is rebuilt
+  --mib N           the MiB of data on the disk that is rebuilt, or in the file that is transferred
   --print           only print the tables
   --quick           use tiny sizes to see whether everything works, and only print the tables
 
