@@ -26,14 +26,18 @@ for (const language of ["nginx", "caddyfile"] as const) {
     using dir = scratch();
     await using guide = await TypedDocument.open("docs/operations/reverse-proxy.md");
     const [s3Port, consolePort, port] = [freePort(), freePort(), freePort()];
-    await guide.type("server", { "/data": "./data --port 7000", ":9000": `:${s3Port} --console-port ${consolePort}` });
+    await guide.type("server", {
+      "/data": "./data --port 7000 --domain s3.example.com",
+      ":9000": `:${s3Port} --console-port ${consolePort}`,
+    });
     const certificate = `${dir.path}/example.crt`;
     await guide.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -out ${certificate} -keyout ${dir.path}/example.key \\
-      -addext subjectAltName=DNS:localhost,DNS:console.example.com,DNS:tools.example.com`);
+      -addext subjectAltName=DNS:localhost,DNS:photos.s3.example.com,DNS:console.example.com,DNS:tools.example.com`);
     const config = guide
       .program(language)
       .replaceAll("/etc/tls", dir.path)
-      .replace("s3.example.com", "localhost") // The AWS CLI has no option to resolve a name.
+      .replace(/(?<=^|server_name )s3\.example\.com/, "localhost") // The AWS CLI has no option to resolve a name.
+      .replace(/ssl(?=;\s+server_name console)/, "ssl default_server") // Otherwise S3 would get every unknown name.
       .replace(":9000", `:${s3Port}`)
       .replaceAll(":9001", `:${consolePort}`);
     await using proxy = Bun.spawn(PROXIES[language](config, dir.path, port), { env: { HOME: dir.path } });
@@ -62,6 +66,8 @@ for (const language of ["nginx", "caddyfile"] as const) {
       status --interface 127.0.0.9
       status --interface 127.0.0.8 -H 'X-Forwarded-For: 127.0.0.9'`);
     expect(statuses.trim()).toBe("200 403");
+    if (language === "nginx")
+      expect(await client(`curl -f --interface 127.0.0.9 https://photos.s3.example.com:${port}/small`)).toContain("hello");
 
     const signIn = `-H 'Origin: ${web}' -d 'accessKey=my-key&secretKey=my-secret' ${web}/api/sign-in`;
     expect(await client(`curl -f --compressed ${web}/`)).toContain("<title>qdfs");
