@@ -9,7 +9,7 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
 import { sealBody } from "../../../src/frontends/s3/admin/sealed-body.ts";
 import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
-import { run, runCommand } from "../../../src/tools/run-command.ts";
+import { run } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
@@ -19,35 +19,12 @@ import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, statusOf } from "./requests.ts";
+import { runTool, TIMEOUT_MS } from "./run-tool.ts";
 import { hashesIn } from "./writer.ts";
 
 const RELEASES = ["2023.08.23", "2024.02.06", "2024.12.18", "2025.01.20"];
-const TIMEOUT_MS = 900_000;
 const newDir = temporaryDirs();
 const runtime = realRuntime("quiet");
-
-async function runTool({ endpoint, accessKey, secretKey }: Access, home: string, program: string, ...args: string[]) {
-  const env = {
-    HOME: home,
-    PATH: process.env.PATH,
-    MC_HOST_m: endpoint.replace("//", `//${accessKey}:${secretKey}@`),
-    MC_UPDATE: "off",
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_ACCESS_KEY_ID: accessKey,
-    AWS_SECRET_ACCESS_KEY: secretKey,
-    AWS_DEFAULT_REGION: "us-east-1",
-    AWS_EC2_METADATA_DISABLED: "true",
-    RCLONE_CONFIG_S3_TYPE: "s3",
-    RCLONE_CONFIG_S3_PROVIDER: "Minio",
-    RCLONE_CONFIG_S3_ENDPOINT: endpoint,
-    RCLONE_CONFIG_S3_ACCESS_KEY_ID: accessKey,
-    RCLONE_CONFIG_S3_SECRET_ACCESS_KEY: secretKey,
-    RESTIC_REPOSITORY: `s3:${endpoint}/restic`,
-    RESTIC_PASSWORD: "secret",
-  };
-  const { exit, stderr } = await runCommand(program, args, { env, timeoutMs: TIMEOUT_MS });
-  expect(exit, stderr.slice(-1_000)).toBe(0);
-}
 
 /** Sends what today's tools no longer send: a rule with the legacy prefix, and the empty policy of MinIO's old console. */
 async function sendOldRequests(minio: Access, turn: number): Promise<void> {
