@@ -77,7 +77,7 @@ export async function createForMinio(
     const command = shellCommand`qdfs bucket set ${name} --leading-slashes drop`;
     say(`unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`);
   } catch (error) {
-    // Somebody else has just created the bucket, or the name is only valid for a directory.
+    // Somebody else has just created the bucket, or the name is reserved for a view.
     if (!(error instanceof BucketError && ["BucketAlreadyOwnedByYou", "InvalidBucketName"].includes(error.code))) throw error;
   }
 }

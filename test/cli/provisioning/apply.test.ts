@@ -221,6 +221,19 @@ test("a declared policy cannot take the name of somebody's grant, and a pattern 
   await expect(store.apply(named)).rejects.toThrow("store.toml:1: policies.read-abc: a policy of this name stands for a grant");
 });
 
+test("a file can make a bucket drop leading slashes, unless an object has such a key", async () => {
+  await using store = await startProvisioned();
+  const file = '[buckets.old]\nleading-slashes = "drop"';
+  await store.ok("PUT", "/old");
+  await store.ok("PUT", "/old//a");
+  expect(await store.apply(file).catch(String)).toContain('the keys "/a"');
+  await store.ok("DELETE", "/old//a");
+  await store.apply(file);
+  expect((await store.exported()).tables.buckets.old["leading-slashes"]).toBe("drop");
+  await store.apply(file.replace("drop", "keep"));
+  expect((await store.buckets.requireCurrent("old")).dropsLeadingSlashes).toBeUndefined();
+});
+
 test("a bucket that existed does not become strict, and one that is created again has the stated values", async () => {
   await using store = await startProvisioned();
   await store.client.makeDirectory("/old");

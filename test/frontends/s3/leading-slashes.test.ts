@@ -5,6 +5,7 @@ import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucke
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
 import { createForMinio, LEVEL_NOTICE } from "../../../src/frontends/buckets/leading-slashes.ts";
+import { RemoteSource } from "../../../src/frontends/s3/mirror/source.ts";
 import { ServedS3 } from "./served.ts";
 
 let s3: ServedS3;
@@ -56,6 +57,18 @@ test("each side of a copy follows its own bucket, and a bulk deletion reports th
   expect([await read("/moved/copy"), await read("/usual//back")]).toEqual(["text", "text"]);
   const { xml } = await s3.send("POST", "/moved?delete", deletionOf("/copy"));
   expect([xml?.first("Deleted")?.textOf("Key"), await keysIn("moved")]).toEqual(["copy", []]);
+});
+
+test("a copy source can have both a leading slash and a plus sign for a space", async () => {
+  await s3.send("PUT", "/moved/a%20b", "spaced");
+  await s3.send("PUT", "/usual/spaced", "", { "x-amz-copy-source": "moved//a+b" });
+  expect(await read("/usual/spaced")).toBe("spaced");
+});
+
+test("the change feed reports the setting to mirrors", async () => {
+  const options = { ...s3.gateway, endpoint: new URL(s3.gateway.endpoint), runtime: realRuntime("warn") };
+  const feeds = await Promise.all(["moved", "usual"].map((bucket) => new RemoteSource({ ...options, bucket }).changes("")));
+  expect(feeds.map((feed) => feed?.dropsLeadingSlashes)).toEqual([true, false]);
 });
 
 test("a multipart upload can use both spellings", async () => {

@@ -3,7 +3,6 @@
  * reads it as a plus sign, so other programs do not encode it. The choice is made once, before the request is authorized, so that
  * policies, the copy and the log all see the same key.
  */
-import { uriEncoded } from "../../../core/base/uri.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import type { ConditionContext } from "../../iam/condition-values.ts";
 import { type OperationRequest, permissionFor, usedHeader } from "../../iam/needs.ts";
@@ -12,6 +11,7 @@ import { refuseLeftOut, versionIfAny } from "../../s3-protocol/find-version.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { copySource, isUnencodedSource, nameOf, type Target } from "../../s3-protocol/target.ts";
 import type { RequestRecord } from "../log/request-record.ts";
+import { resolveKey, withCopySource } from "./resolve-keys.ts";
 
 const SOURCE = "x-amz-copy-source";
 
@@ -33,16 +33,14 @@ export async function chooseCopySource(
   record: RequestRecord | undefined,
 ): Promise<S3Request> {
   const literal = copySource(context);
-  const spaced = { ...literal, key: spacedKey };
+  const spaced = { ...literal, key: await resolveKey(owners, { ...literal, key: spacedKey }) };
   const exists = async (target: Target): Promise<boolean> => {
     await refuseLeftOut(owners.gateway, target.bucket, nameOf(target));
     return (await versionIfAny(owners.gateway, target)) !== undefined;
   };
   const mayRead = await new Authorizer(owners, { ...context, document: undefined }).allows(permissionFor("GetObject", spaced));
   if (!mayRead || (await exists(literal)) || !(await exists(spaced))) return context.request;
-  if (record !== undefined) record.source = nameOf(spaced);
-  const version = spaced.versionId === undefined ? "" : `?versionId=${spaced.versionId}`;
-  return withSource(context.request, uriEncoded(nameOf(spaced), "/") + version);
+  return withCopySource(context.request, spaced, record);
 }
 
 function withSource(request: S3Request, source: string): S3Request {

@@ -92,7 +92,7 @@ async function copyAll(
     else output.notice(oneLine(why));
   };
   const onWarning = context.onWarning ?? ((warning: string): void => output.notice(warning));
-  const settings = new SettingsImport({ ...options, client, by, onSkipped, onWarning });
+  const settings = new SettingsImport({ ...options, client, by, onSkipped, onWarning, onNotice: (text) => output.notice(text) });
   const hasVersions = await settings.begin();
   const isFirstCopy = remote.isListingExact === true && settings.wasEmpty;
   const job = { ...options, ...context, client, isFirstCopy, counts: { copied: 0, copiedBytes: 0, same: 0, deleted: 0 } };

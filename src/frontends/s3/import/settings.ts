@@ -14,6 +14,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { withQuota } from "../../buckets/bucket-sizes.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { createForMinio } from "../../buckets/leading-slashes.ts";
 import { keepUploadsPrivate } from "../../buckets/minio-acls.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
 import type { Caller } from "../../iam/policy/decide.ts";
@@ -61,6 +62,8 @@ export interface SettingsImportParts extends Scope {
   readonly onSkipped: (what: string, setting: ImportedSetting) => void;
   /** Called for each part of an imported policy that never matches, and when the bucket begins to ignore public ACLs. */
   readonly onWarning?: (warning: string) => void;
+  /** Called when the store level rises, or the bucket will resolve keys differently than its source. */
+  readonly onNotice?: (text: string) => void;
 }
 
 /** Versioning that has always been on keeps the versions of any time. */
@@ -184,6 +187,7 @@ export class SettingsImport {
     this.#versioning = (await this.#read("versioning", () => remote.setting("versioning")))?.textOf("Status");
     const hasVersions = this.#versioning === "Enabled" || this.#versioning === "Suspended";
     if (dryRun) return hasVersions;
+    if (remote.isMinio && this.#isWholeBucket()) await this.#createForMinio();
     if (keep.times) await this.#prepareForTimes(hasVersions);
     if (!hasVersions) return false;
     const bucket = await this.#bucket();
@@ -196,6 +200,12 @@ export class SettingsImport {
     const unseen = lock && (await unseenLocks(remote, this.#parts.prefix));
     if (unseen !== undefined) this.#parts.onSkipped(unseen, "object-lock");
     return true;
+  }
+
+  async #createForMinio(): Promise<void> {
+    const { client, directory, by, onNotice } = this.#parts;
+    if (isBucketName(directory.slice(1)))
+      await createForMinio({ client, buckets: this.#buckets, by }, directory.slice(1), (text) => onNotice?.(text));
   }
 
   #isWholeBucket(): boolean {

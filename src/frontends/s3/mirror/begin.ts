@@ -8,6 +8,7 @@ import { markerOf } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { createForMinio } from "../../buckets/leading-slashes.ts";
 import { keepUploadsPrivate } from "../../buckets/minio-acls.ts";
 import { completeAtMs, type MirrorState, Mirrors, mirrorRegister } from "../../buckets/mirrors.ts";
 import { currentVersion, storedId } from "../../buckets/versions.ts";
@@ -63,6 +64,7 @@ export async function beginMirror(
   else if (!isEmpty && !(importedFrom === source.address && (await hasOnlyImported(parts))))
     await adoptImported(parts, hasVersions);
   await client.requireFeature("mirrors", "a bucket can be the copy of another one");
+  if (source.isMinio) await createForMinio({ client, buckets, by: MIRROR_AUTHOR }, bucket, options.say);
   await buckets.create(bucket, MIRROR_AUTHOR).catch((error: unknown) => {
     if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
   });
