@@ -196,7 +196,9 @@ test("several files go into a directory, and only into one", async () => {
   await fails(cluster, Exit.USAGE, ["put", ...files, "/several"]);
   await cluster.ok(["put", ...files, "/several/"]);
   await fails(cluster, Exit.LOCAL, ["put", ...files, dir.path, "/several"]);
-  await fails(cluster, Exit.USAGE, ["put", ...files, ...files, "/several"]); // no two can have the same name
+  using other = scratch();
+  writeFileSync(join(other.path, "1"), "y");
+  await fails(cluster, Exit.USAGE, ["put", ...files, join(other.path, "1"), "/several"]); // no two can have the same name
   await cluster.ok(["put", ...files, "/several"]); // which is a directory now
   await cluster.ok(["cp", "/several/1", "/several/2", "/copies/"]);
   await cluster.ok(["mv", "/several/*", "/moved/"]);
