@@ -88,6 +88,8 @@ const OWNER_HEADERS = ["x-amz-expected-bucket-owner", "x-amz-source-expected-buc
  * `versionId` of a write is probably a caller's mistake, and without it the request would overwrite or delete something else.
  */
 const HEADERS_ABSENT_IF_EMPTY = [...OWNER_HEADERS, ...GRANT_HEADERS, "x-amz-checksum-algorithm", "x-amz-sdk-checksum-algorithm"];
+/** With an empty value, these ask for nothing. Clients repeat them in requests that do not support them. */
+const HEADERS_OFF_IF_EMPTY = ["x-amz-copy-source-range", "x-amz-server-side-encryption", "x-amz-website-redirect-location"];
 const READ_PARAMETER_ABSENT_IF_EMPTY =
   /^(?:versionId|partNumber|encoding-type|bucket-region|max-(?:keys|uploads|parts|buckets))$/;
 
@@ -116,6 +118,7 @@ type Verdict = "keep" | "ignore" | "refuse";
 
 function judgeHeader(name: string, value: string, rules: InputRules): Verdict {
   if (value === "" && HEADERS_ABSENT_IF_EMPTY.includes(name)) return "ignore";
+  if (value === "" && name === "if-match" && rules.changesNoObject) return "ignore";
   if (rules.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-") || !INSTRUCTION.test(name)) return "keep";
   if (isTurnedOff(name, value) || isChecksumOfNothing(name, value)) return "ignore";
   // HTTP defines Range only for reads (RFC 9110, 14.2). A partial write would have Content-Range.
@@ -127,6 +130,7 @@ function judgeHeader(name: string, value: string, rules: InputRules): Verdict {
 }
 
 function isTurnedOff(name: string, value: string): boolean {
+  if (value === "" && HEADERS_OFF_IF_EMPTY.includes(name)) return true;
   if (name.startsWith("x-minio-")) return /^(?:false|off|)$/i.test(value);
   return /^(?:false|off)$/i.test(value) && !NOT_A_SWITCH.test(name);
 }

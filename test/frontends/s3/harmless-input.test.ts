@@ -27,6 +27,7 @@ test.each([
   ["/source", { "x-amz-server-side-encryption": "AES256", "x-amz-from-the-future": "1", "x-amz-copy-source": "other/a" }],
   ["/source?versionId=&partNumber=", { "x-amz-expected-bucket-owner": "" }],
   ["?max-keys=&encoding-type=&start-after=", { "if-match": '"0"' }],
+  ["/source", { "if-match": "" }],
   ["?list-type=2&marker=", {}],
   ["?versions&max-keys=&marker=", {}],
 ])("a read ignores %s %j", async (target, headers) => {
@@ -42,6 +43,7 @@ test.each([
   ["", { "x-amz-copy-source-if-match": '"0"', "x-amz-server-side-encryption-bucket-key-enabled": "false" }],
   ["", { "x-amz-object-lock-legal-hold": "OFF", "x-amz-object-lock-event-hold": "OFF" }],
   ["", { "x-amz-copy-source": "photos/source", ...EMPTY_CRC }],
+  ["", { "x-amz-copy-source": "photos/source", "x-amz-copy-source-range": "" }],
 ])("a put ignores %s %j", async (query, headers) => {
   await s3.send("PUT", "/photos/a", "old");
   expect((await s3.send("PUT", `/photos/a${query}`, "x-amz-copy-source" in headers ? "" : "new", headers)).status).toBe(200);
@@ -72,6 +74,12 @@ test.each([
   await s3.send("PUT", "/photos/a", "old");
   expect((await s3.send(method, `/photos/a${query}`, method === "PUT" ? "new" : "", headers)).status).toBe(status);
   expect((await s3.send("GET", "/photos/a")).text).toBe("old");
+});
+
+test.each(["x-amz-server-side-encryption", "x-amz-website-redirect-location"])("a deletion ignores an empty %s", async (name) => {
+  await s3.send("PUT", "/photos/a", "old");
+  expect((await s3.send("DELETE", "/photos/a", "", { [name]: "" })).status).toBe(204);
+  expect((await s3.send("GET", "/photos/a")).status).toBe(404);
 });
 
 test("a put ignores no parameter of Amazon's model, except for those that describe a response", () => {
