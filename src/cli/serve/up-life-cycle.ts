@@ -21,6 +21,7 @@ import {
   makeDataDir,
   noteNodeCount,
   refuseMachineDirectory,
+  refuseNewStoreOnRustfs,
   removeUnused,
   unstartedNodes,
 } from "../../host/supervisor/up-directory.ts";
@@ -59,6 +60,7 @@ export async function runUp(options: UpOptions, output: Output, noteHealth: Note
   const { temporary } = options.servers;
   await awaitHosts(output, [front?.s3.host, front?.page?.host], () => !temporary && hasRunIn(data));
   if (!temporary) {
+    refuseNewStoreOnRustfs(data);
     if (hooks === undefined) refuseMinioVolume(data);
     refuseMachineDirectory(data);
   }

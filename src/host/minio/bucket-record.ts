@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { parseJson } from "../../core/base/json.ts";
 import type { SettingName } from "../../frontends/s3-client/source.ts";
 import { parseXml, type XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
-import { keptEncryption, keptRules, type ServiceSettings, type Services } from "./bucket-services.ts";
+import { keptCors, keptEncryption, keptRules, type ServiceSettings, type Services } from "./bucket-services.ts";
 import type { OnObstacle } from "./findings.ts";
 import { Bytes, decodeAll, shaped } from "./message-pack.ts";
 import { damaged, unsupported } from "./unreadable.ts";
@@ -32,6 +32,8 @@ const KNOWN = {
   TaggingConfigXML: Text,
   QuotaConfigJSON: Text,
   ReplicationConfigXML: Text,
+  // Only Silo stores CORS rules.
+  CorsConfigXML: Text,
   // The destinations of replication. They have no effect without its rules.
   BucketTargetsConfigJSON: Text,
   BucketTargetsConfigMetaJSON: Text,
@@ -67,6 +69,7 @@ export function parseBucketRecord(bucket: string, bytes: Buffer, onObstacle: OnO
     settings,
     notifications,
     encryption,
+    cors: keptCors(stored.CorsConfigXML, refuse),
     policy: stored.PolicyConfigJSON || undefined,
     quotaBytes: size || quota || undefined,
   };

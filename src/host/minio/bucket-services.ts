@@ -1,13 +1,16 @@
-/** Moves the settings of a bucket that depend on how the servers were started: notification rules and default encryption. */
+/** Moves the settings of a bucket that an import does not copy: notification rules, default encryption and CORS rules. */
 
 import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { EVENTS, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { CorsRule } from "../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../frontends/buckets/buckets.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
+import { corsRulesIn } from "../../frontends/s3/gateway/cors.ts";
 import { type NewRule, presentPosition, requireSupportFor, rulesIn } from "../../frontends/s3/gateway/notification-rules.ts";
-import { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
+import { parseXml, XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
+import { reasonOf } from "./unreadable.ts";
 
 /** A change of the rules waits a second for all gateways, so several buckets are changed at once. */
 const BUCKETS_IN_FLIGHT = 16;
@@ -22,6 +25,7 @@ export interface Services {
 export interface ServiceSettings {
   readonly notifications?: readonly NewRule[];
   readonly encryption?: { readonly hasBucketKey: boolean } | undefined;
+  readonly cors?: readonly CorsRule[] | undefined;
 }
 
 type Refuse = (setting: string, why: string) => void;
@@ -74,20 +78,34 @@ export function keptEncryption(
   return undefined;
 }
 
+export function keptCors(xml: string, refuse: Refuse): ServiceSettings["cors"] {
+  try {
+    return xml === "" ? undefined : corsRulesIn(parseXml(xml));
+  } catch (error) {
+    refuse("CORS rules", reasonOf(error));
+    return undefined;
+  }
+}
+
 /** Call this after the objects were copied, so that no webhook is notified of them. Existing settings of a bucket are kept. */
 export async function storeServiceSettings(
   moved: readonly { readonly name: string; readonly record: ServiceSettings }[],
   { client, buckets, by }: { readonly client: Client; readonly buckets: Buckets; readonly by: string },
 ): Promise<void> {
   if (moved.some(({ record }) => record.encryption !== undefined)) await client.requireEncryption();
-  await forEachConcurrently(moved, BUCKETS_IN_FLIGHT, async ({ name, record: { notifications: rules = [], encryption } }) => {
-    if (encryption !== undefined) await buckets.change(name, (own) => ({ encryption: own.encryption ?? encryption }), by);
-    if (rules.length === 0) return;
-    await requireSupportFor(client, rules);
-    // Like a listing, this waits until the catalogue has all copied objects. They are then before the position.
-    await client.usage(`/${name}`);
-    const since = await presentPosition(client, `/${name}`);
-    const notifications = rules.map((rule) => ({ ...rule, since }));
-    await buckets.changeEverywhere(name, (own) => (own.notifications.length > 0 ? {} : { notifications }), by);
-  });
+  await forEachConcurrently(
+    moved,
+    BUCKETS_IN_FLIGHT,
+    async ({ name, record: { notifications: rules = [], encryption, cors } }) => {
+      if (cors !== undefined) await buckets.change(name, (own) => (own.cors.length > 0 ? {} : { cors }), by);
+      if (encryption !== undefined) await buckets.change(name, (own) => ({ encryption: own.encryption ?? encryption }), by);
+      if (rules.length === 0) return;
+      await requireSupportFor(client, rules);
+      // Like a listing, this waits until the catalogue has all copied objects. They are then before the position.
+      await client.usage(`/${name}`);
+      const since = await presentPosition(client, `/${name}`);
+      const notifications = rules.map((rule) => ({ ...rule, since }));
+      await buckets.changeEverywhere(name, (own) => (own.notifications.length > 0 ? {} : { notifications }), by);
+    },
+  );
 }

@@ -9,6 +9,7 @@ import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { readSmallFile } from "../local/small-file.ts";
 import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
+import { refuseRustfsVolume } from "./rustfs.ts";
 import { RUN_AS_OWNER } from "./unreadable.ts";
 import { type FoundPath, walk, XL_META } from "./walk.ts";
 
@@ -20,20 +21,25 @@ const OTHER_FORMATS: Readonly<Record<string, string>> = {
   fs: 'has the format "fs" (plain files and fs.json) of MinIO before June 2022, which qdfs cannot read',
   xl: 'is one of several drives of a MinIO with erasure coding (format "xl"). qdfs reads only a single drive',
 };
-const FormatFile = v.object({ format: v.string() });
+const FormatFile = v.object({ format: v.string(), xl: v.nullish(v.object({ objectNaming: v.optional(v.unknown()) })) });
 
 /** @throws QdfsError DATA_DIR_UNUSABLE, LOCAL_FILE */
 export function requireSingleDrive(root: string): void {
+  refuseRustfsVolume(root);
   const file = join(root, SYSTEM, "format.json");
   const parsed = statOf(file) === undefined ? undefined : parseJson(readSmallFile(file));
-  const format = v.is(FormatFile, parsed) ? parsed.format : undefined;
-  if (format === FORMAT) return;
-  const why =
-    format === undefined
-      ? `has no valid ${SYSTEM}/format.json, so it is not a complete directory of MinIO`
-      : (OTHER_FORMATS[format] ?? `has MinIO's format ${JSON.stringify(format)}, which qdfs does not know`);
+  const why = whyUnreadable(parsed);
+  if (why === undefined) return;
   const hint = "give qdfs an empty directory, keep MinIO running beside it, and copy each bucket with `qdfs import URL`";
   throw new QdfsError("DATA_DIR_UNUSABLE", `${root} ${why}. Nothing was changed`, { hint });
+}
+
+function whyUnreadable(formatFile: unknown): string | undefined {
+  if (!v.is(FormatFile, formatFile)) return `has no valid ${SYSTEM}/format.json, so it is not a complete directory of MinIO`;
+  const { format, xl } = formatFile;
+  if (format !== FORMAT) return OTHER_FORMATS[format] ?? `has MinIO's format ${JSON.stringify(format)}, which qdfs does not know`;
+  const naming = xl?.objectNaming ?? "safe";
+  return naming === "safe" ? undefined : `has Silo's object naming mode ${JSON.stringify(naming)}, which qdfs cannot read`;
 }
 
 /** The directories and symbolic links that MinIO takes for buckets, sorted. @throws QdfsError LOCAL_FILE */

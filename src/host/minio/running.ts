@@ -18,10 +18,10 @@ export function requireMinioStopped(root: string): void {
   throw new QdfsError("DATA_DIR_UNUSABLE", `MinIO is running on ${root} (process ${pid}). Nothing was changed`, { hint });
 }
 
-/** The arguments after `minio server`. Other programs have none. */
+/** The arguments after `minio server` or `silo server`. Other programs have none. */
 function minioArguments(pid: string): readonly string[] {
   const [program = "", ...words] = readProc(pid, "cmdline")?.split("\0") ?? [];
-  if (!basename(program).startsWith("minio") || !words.includes("server")) return [];
+  if (!/^(minio|silo)/.test(basename(program)) || !words.includes("server")) return [];
   return words.slice(words.indexOf("server") + 1).filter((word) => word !== "");
 }
 

@@ -9,13 +9,48 @@ import { isSamePolicy, policyNamed } from "../../frontends/iam/users/named-polic
 import { IAM, walkIfThere } from "./directory.ts";
 import type { OnObstacle } from "./findings.ts";
 import { shaped } from "./message-pack.ts";
+import { type Revision, type RevisionOf, TimeNs, withoutRevoked } from "./revocations.ts";
 import { jsonIn } from "./server-config.ts";
 import { damaged, reasonOf, unsupported } from "./unreadable.ts";
 import type { FoundPath } from "./walk.ts";
 
 /** Temporary credentials and their policies are not copied: programs get new ones when they expire. */
 const IGNORED = /^(format\.json$|sts\/|policydb\/sts-users\/)/;
-const Identity = v.object({ credentials: v.looseObject({ accessKey: v.string() }) });
+const KIND_OF_FOLDER: Readonly<Record<string, keyof MinioRecords>> = {
+  users: "users",
+  "service-accounts": "serviceAccounts",
+  groups: "groups",
+  policies: "policies",
+  "policydb/users": "userPolicies",
+  "policydb/groups": "groupPolicies",
+};
+
+const Deleted = v.object({ deleted: v.literal(true) });
+const COMMON_FIELDS = { version: v.optional(v.number()), updatedAt: TimeNs, deleted: v.optional(v.literal(false)) };
+// The records are strict objects, because an unknown field might take a right away.
+const Identity = v.strictObject({
+  ...COMMON_FIELDS,
+  credentials: v.looseObject({ accessKey: v.string() }),
+  revokedBefore: TimeNs,
+  // Silo sets this only for temporary credentials.
+  expiresAt: TimeNs,
+});
+const StoredMapping = v.strictObject({ ...COMMON_FIELDS, ...MINIO_RECORDS.userPolicies.entries });
+const StoredGroup = v.strictObject({
+  ...COMMON_FIELDS,
+  ...MINIO_RECORDS.groups.entries,
+  revokedBefore: TimeNs,
+  // `v.record` would drop a user with a name such as "prototype".
+  memberGrants: v.pipe(
+    v.nullish(
+      v.custom<object>((grants) => typeof grants === "object"),
+      {},
+    ),
+    v.transform((grants) => new Map(Object.entries(grants))),
+    v.map(v.string(), TimeNs),
+  ),
+});
+const RevocationClaim = v.object({ siloParentRevocation: TimeNs });
 const ServiceCredentials = v.object({ sessionToken: v.string(), parentUser: v.string() });
 const Claims = v.record(v.string(), v.unknown());
 const WrappedPolicy = v.object({ Policy: v.looseObject({}) });
@@ -23,6 +58,13 @@ const LEFT_OUT_POLICY = JSON.stringify({
   Version: "2012-10-17",
   Statement: [{ Sid: "LeftOutOfTheMoveFromMinIO", Effect: "Deny", Action: "*", Resource: "*" }],
 });
+const SILO_POLICY_NAME = "consolereadonly";
+const SILO_POLICY = {
+  Version: "2012-10-17",
+  Statement: [
+    { Effect: "Allow", Action: ["s3:GetBucketLocation", "s3:GetObject", "s3:ListBucket"], Resource: ["arn:aws:s3:::*"] },
+  ],
+};
 
 export interface UsersSource {
   readonly root: string;
@@ -33,6 +75,11 @@ export interface UsersSource {
   readonly arePoliciesInForce: boolean;
   readonly providers?: readonly ProviderRules[] | undefined;
   readRecord(path: string): Promise<Buffer>;
+}
+
+interface Place {
+  readonly kind: keyof MinioRecords | undefined;
+  readonly name: string;
 }
 
 type Records = { readonly [Kind in keyof MinioRecords]: Map<string, v.InferOutput<(typeof MINIO_RECORDS)[Kind]>> };
@@ -54,21 +101,26 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     groupPolicies: new Map(),
   };
   let areRightsKnown = source.arePoliciesInForce;
+  const revisions = new Map<string, Revision>();
+  const revisionOf: RevisionOf = (kind, name) => revisions.get(`${kind}/${name}`) ?? {};
   const policyNames: string[] = [];
   for (const found of userRecordsIn(root)) {
     const name = found.path.slice(IAM.length + 1);
-    policyNames.push(...(/^policies\/(.+)\/policy\.json$/s.exec(name)?.slice(1) ?? []));
+    const place = placeOf(name);
     try {
       if (found.kind === "unreadable") throw unsupported(found.why);
-      addRecord(records, name, jsonIn(await source.readRecord(found.path)));
+      revisions.set(`${place.kind}/${place.name}`, addRecord(records, place, jsonIn(await source.readRecord(found.path))));
     } catch (error) {
       onObstacle({ kind: "user", name: `the record ${name}`, why: reasonOf(error) });
       // Any other record might have held a Deny for anybody.
       if (!/^(users|service-accounts)\//.test(name)) areRightsKnown = false;
     }
+    if (place.kind === "policies" && !revisionOf("policies", place.name).deleted) policyNames.push(place.name);
   }
   const nowMs = runtime.clock.wallMs();
-  const converted = fromMinio(records, rootUser, nowMs, "in MINIO_ROOT_USER");
+  const inForce = withoutRevoked(records, revisionOf, rootUser);
+  const complete = policyNames.includes(SILO_POLICY_NAME) ? inForce : withSiloPolicy(inForce);
+  const converted = fromMinio(complete, rootUser, nowMs, "in MINIO_ROOT_USER");
   const context = { nowMs, random: runtime.random, isS3Key: (name: string) => name === rootUser };
   const merged = mergeUsers(NO_USERS, converted.users, context);
   for (const text of [...converted.leftOut, ...merged.leftOut]) {
@@ -100,25 +152,60 @@ function withOthersDisabled(all: Users, isKept: (name: string) => boolean): User
   };
 }
 
-/** `path` is relative to the directory of all records. @throws QdfsError CORRUPT, WRONG_STATE */
-function addRecord(records: Records, path: string, json: unknown): void {
-  const [, folder, name = ""] =
+/** `path` is relative to the directory of all records. */
+function placeOf(path: string): Place {
+  const [, folder = "", name = ""] =
     /^(users|service-accounts|groups|policies)\/(.+)\/(?:identity|members|policy)\.json$/s.exec(path) ??
     /^(policydb\/(?:users|groups))\/(.+)\.json$/s.exec(path) ??
     [];
-  if (folder === "users") records.users.set(name, shaped(MINIO_RECORDS.users, credentialsIn(json, name)));
-  else if (folder === "service-accounts") records.serviceAccounts.set(name, serviceAccountOf(credentialsIn(json, name)));
-  else if (folder === "groups") records.groups.set(name, shaped(MINIO_RECORDS.groups, json));
-  else if (folder === "policies") records.policies.set(name, v.is(WrappedPolicy, json) ? json.Policy : json);
-  else if (folder === "policydb/users") records.userPolicies.set(name, shaped(MINIO_RECORDS.userPolicies, json));
-  else if (folder === "policydb/groups") records.groupPolicies.set(name, shaped(MINIO_RECORDS.groupPolicies, json));
-  else throw unsupported("qdfs does not know this kind of record");
+  return { kind: KIND_OF_FOLDER[folder], name };
 }
 
-function credentialsIn(json: unknown, name: string): object {
-  const { credentials } = shaped(Identity, json);
-  if (credentials.accessKey !== name) throw damaged("it has another access key than its name says");
-  return credentials;
+/** Adds nothing if the record is deleted or invalid. @throws QdfsError CORRUPT, WRONG_STATE */
+function addRecord(records: Records, { kind, name }: Place, json: unknown): Revision {
+  if (v.is(Deleted, json)) return { deleted: true };
+  switch (kind) {
+    case "users": {
+      const { credentials, revokedBefore } = identityIn(json, name);
+      records.users.set(name, shaped(MINIO_RECORDS.users, credentials));
+      return { revokedBefore };
+    }
+    case "serviceAccounts": {
+      const account = serviceAccountOf(identityIn(json, name).credentials);
+      const revision = shaped(RevocationClaim, account.claims);
+      records.serviceAccounts.set(name, account);
+      return revision;
+    }
+    case "groups": {
+      const { status, members, revokedBefore, memberGrants } = shaped(StoredGroup, json);
+      records.groups.set(name, { status, members });
+      return { revokedBefore, memberGrants };
+    }
+    case "userPolicies":
+    case "groupPolicies": {
+      const { policy, updatedAt } = shaped(StoredMapping, json);
+      records[kind].set(name, { policy });
+      return { updatedAt };
+    }
+    case "policies":
+      records.policies.set(name, v.is(WrappedPolicy, json) ? json.Policy : json);
+      return {};
+    default:
+      throw unsupported("qdfs does not know this kind of record");
+  }
+}
+
+function identityIn(json: unknown, name: string): v.InferOutput<typeof Identity> {
+  const identity = shaped(Identity, json);
+  if (identity.credentials.accessKey !== name) throw damaged("it has another access key than its name says");
+  return identity;
+}
+
+/** Adds Silo's built-in policy as a stored one if it is attached, because no gateway has it built in. */
+function withSiloPolicy(records: MinioRecords): MinioRecords {
+  const mappings = [...records.userPolicies.values(), ...records.groupPolicies.values()];
+  const isAttached = mappings.some(({ policy }) => policy.split(",").some((name) => name.trim() === SILO_POLICY_NAME));
+  return isAttached ? { ...records, policies: new Map(records.policies).set(SILO_POLICY_NAME, SILO_POLICY) } : records;
 }
 
 /** The policy that limits a service account is only in the claims of its session token, a JWT. */

@@ -3,6 +3,7 @@ import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
 import { isMinioVolume } from "../../../host/minio/migration-record.ts";
+import { isRustfsVolume } from "../../../host/minio/rustfs.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -83,7 +84,7 @@ export class ImportCommand extends WriteCommand {
   }
 
   #isMinioDirectory(): boolean {
-    return !this.url.includes("://") && (/^[./]/.test(this.url) || isMinioVolume(this.url));
+    return !this.url.includes("://") && (/^[./]/.test(this.url) || isMinioVolume(this.url) || isRustfsVolume(this.url));
   }
 
   override async run(output: Output): Promise<Exit> {

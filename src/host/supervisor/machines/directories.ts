@@ -11,7 +11,7 @@ import type { DiskFault } from "../../../core/cluster/health/disk-problem.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { missingMount, noteMount } from "../../local/expected-mounts.ts";
 import { systemCodeOf } from "../../local/local-failure.ts";
-import { asDataDirFailure, clusterRootOf, isServerDirectory, SUPER } from "../up-directory.ts";
+import { asDataDirFailure, clusterRootOf, isServerDirectory, refuseNewStoreOnRustfs, SUPER } from "../up-directory.ts";
 import { LOCAL_MACHINE } from "./machine-list.ts";
 import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./machine-record.ts";
 
@@ -113,6 +113,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
     const servers = namesIn(root).filter(isServerDirectory);
     const missing = servers.length === 0 ? missingMount(path) : undefined;
     if (missing !== undefined) return unusableDirectory(path, new QdfsError("DATA_DIR_UNUSABLE", missing), "unmounted");
+    refuseNewStoreOnRustfs(path);
     const isMoved = root !== path && servers.includes("dn1");
     if (!isMoved && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);
     requireWritable(root);
