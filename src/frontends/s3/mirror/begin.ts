@@ -18,7 +18,6 @@ import { BOUNDS } from "../import/copy-bucket.ts";
 import { isCopy, matcher, ownOrigin, timeOf } from "../import/matching.ts";
 import { filesIn, keyOf, pairsOf } from "../import/pairing.ts";
 import { ancestorsOf, copiedFromHereAtMs, isHere, OwnCopy, refuseLoop } from "./ancestry.ts";
-import type { FollowOptions } from "./follower.ts";
 import { hasVersioning } from "./settings.ts";
 import { MIRROR_AUTHOR, type MirrorParts, throwIfAborted } from "./target.ts";
 
@@ -27,17 +26,14 @@ export interface BeginOptions {
   readonly accepts?: boolean;
   /** The operator has named this bucket. Only then does a mirror begin after an earlier one has ended, or reverse a direction. */
   readonly beginsAgain?: boolean;
+  readonly say: (text: string, isTrouble?: boolean) => void;
 }
 
 /**
  * Stores the first state of a mirror. `ended`: the state of the bucket's earlier mirror.
  * @throws QdfsError WRONG_STATE: the bucket has other content; BAD_USAGE: it is the source; and what the source answers
  */
-export async function beginMirror(
-  parts: MirrorParts,
-  ended: MirrorState | undefined,
-  options: BeginOptions & Pick<FollowOptions, "say">,
-): Promise<void> {
+export async function beginMirror(parts: MirrorParts, ended: MirrorState | undefined, options: BeginOptions): Promise<void> {
   const isAgain = ended !== undefined;
   const { client, runtime, source, bucket } = parts;
   const feed = await source.changes("");
