@@ -123,6 +123,6 @@ test("files from Windows work, and the path of a secret is relative to the file"
 test("a server refuses a notification for a webhook that it does not have", () => {
   const source = readSource(undefined, { QDFS_PROVISION_TEXT: EVERYTHING });
   expect(() => parseDeclaration(source, { env: SECRETS, webhooks: new Set(["other"]) })).toThrow(
-    /^QDFS_PROVISION_TEXT:19: buckets.photos.notifications: .*--webhook/,
+    /^QDFS_PROVISION_TEXT:20: buckets.photos.notifications: .*--webhook/,
   );
 });

@@ -96,9 +96,9 @@ export async function copySettings(
       objectLock: objectLock
         ? { ...objectLock, bindsAll: objectLock.mode ? own.objectLock?.bindsAll : undefined }
         : own.objectLock,
-      dropsLeadingSlashes: (dropsSlashes ?? own.dropsLeadingSlashes) || undefined,
       tags: tags ?? own.tags,
       lifecycle: rules && !hasOwnRules(own) ? rules.map((rule) => ({ ...rule, isOff: true })) : own.lifecycle,
+      dropsLeadingSlashes: (dropsSlashes ?? own.dropsLeadingSlashes) || undefined,
     };
     return { ...mirrored, hasNoTrash: undefined, ...(hasVersions && { hasImportedIds: true }) };
   };
