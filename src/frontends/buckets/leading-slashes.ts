@@ -3,13 +3,16 @@
  * has two objects. Gateways apply the setting in s3/gateway/resolve-keys.ts.
  */
 import type { Client } from "../../client/client.ts";
+import { requireRole, WRITERS } from "../../core/access/table.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { hasFeature, levelFor } from "../../core/cluster/levels/features.ts";
 import { requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
+import { isBucketName } from "./bucket-name.ts";
 import { type Buckets, requireComplete } from "./buckets.ts";
+import { isViewName } from "./view-name.ts";
 
 const WHAT = "a bucket can drop leading slashes";
 const KEYS_SHOWN_MAX = 20;
@@ -65,19 +68,21 @@ export async function createForMinio(
   name: string,
   say: (text: string) => void,
 ): Promise<void> {
-  try {
-    const existing = await buckets.requireCurrent(name).catch((error: unknown) => {
-      if (error instanceof BucketError && error.code === "NoSuchBucket") return undefined;
-      throw error;
-    });
-    // An earlier import has given the advice below.
-    if (existing?.dropsLeadingSlashes || existing?.hasMinioAcls) return;
-    const obstacle = existing === undefined ? await tryLevelForSlashes(client, say) : "it existed before";
-    if (obstacle === undefined) return await buckets.create(name, by, false, { dropsLeadingSlashes: true });
-    const command = shellCommand`qdfs bucket set ${name} --leading-slashes drop`;
-    say(`unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`);
-  } catch (error) {
-    // Somebody else has just created the bucket, or the name is reserved for a view.
-    if (!(error instanceof BucketError && ["BucketAlreadyOwnedByYou", "InvalidBucketName"].includes(error.code))) throw error;
-  }
+  if (!isBucketName(name) || isViewName(name)) return;
+  const existing = await buckets.requireCurrent(name).catch(ignoring("NoSuchBucket"));
+  // A repeated import, whose bucket has `hasMinioAcls`, does not repeat the advice below.
+  if (existing?.dropsLeadingSlashes || existing?.hasMinioAcls) return;
+  // An import that is refused must not raise the store level.
+  if (existing === undefined) requireRole("create a bucket", WRITERS, client.grant);
+  const obstacle = existing === undefined ? await tryLevelForSlashes(client, say) : "it existed before";
+  if (obstacle === undefined)
+    return await buckets.create(name, by, false, { dropsLeadingSlashes: true }).catch(ignoring("BucketAlreadyOwnedByYou"));
+  const command = shellCommand`qdfs bucket set ${name} --leading-slashes drop`;
+  say(`unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`);
+}
+
+function ignoring(code: BucketError["code"]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof BucketError) || error.code !== code) throw error;
+  };
 }

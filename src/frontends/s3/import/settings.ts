@@ -204,8 +204,7 @@ export class SettingsImport {
 
   async #createForMinio(): Promise<void> {
     const { client, directory, by, onNotice } = this.#parts;
-    if (isBucketName(directory.slice(1)))
-      await createForMinio({ client, buckets: this.#buckets, by }, directory.slice(1), (text) => onNotice?.(text));
+    await createForMinio({ client, buckets: this.#buckets, by }, directory.slice(1), (text) => onNotice?.(text));
   }
 
   #isWholeBucket(): boolean {
