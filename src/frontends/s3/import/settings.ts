@@ -250,7 +250,7 @@ export class SettingsImport {
       await keepUploadsPrivate(this.#buckets, await this.#bucket(), by, onWarning);
     } catch (error) {
       // An editor may import objects, but may not change settings.
-      if (isMinioBucket || codeOf(error) !== "NOT_ALLOWED") throw error;
+      if (isMinioBucket || codeOf(error) !== "ACCESS_DENIED") throw error;
       const command = shellCommand`qdfs bucket set ${bucket} --public-acls ignore`;
       onWarning?.(
         `this token may not make the bucket ignore public ACLs. If the source ignores them, have a writer run: ${command}`,
@@ -265,7 +265,7 @@ export class SettingsImport {
       const { versioned = [] } = (await this.#buckets.readSettings(bucket)) ?? {};
       return !(await this.#buckets.hasVersions(versioned, marker, marker));
     } catch (error) {
-      if (codeOf(error) !== "NOT_ALLOWED") throw error;
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
       return false;
     }
   }
@@ -275,7 +275,11 @@ export class SettingsImport {
     const { by, directory, dryRun, keep = {} } = this.#parts;
     if (dryRun) return;
     // The bucket must exist even if it has no objects.
-    if (directory !== ROOT) await this.#bucket();
+    if (directory !== ROOT)
+      await this.#bucket().catch((error: unknown) => {
+        // The token may be confined to the target folder.
+        if (codeOf(error) !== "ACCESS_DENIED" || !directory.includes("/", 1)) throw error;
+      });
     await this.prepareTarget();
     if (keep.tags) await this.#store("tagging", () => this.#copyTags());
     if (keep.quota) await this.#store("quota", () => this.#copyQuota());

@@ -1,11 +1,14 @@
 /** An import or a mirror must not publish uploads whose public ACLs the source has ignored. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
+import { newToken } from "../../../../src/cli/locations/new-token.ts";
+import { connect } from "../../../../src/client/connect.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { withIgnoredAcls } from "../../../../src/frontends/buckets/minio-acls.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { PATIENCE_MS } from "../../../support/harness.ts";
+import { SharedConsole } from "../../console/shared-console.ts";
 import { BUCKET, openSite } from "../mirror/site.ts";
 import { ServedS3 } from "../served.ts";
 
@@ -27,11 +30,14 @@ const settingsOf = (bucket: string) => new Buckets(s3.client, runtime).readSetti
 const ignoresAcls = async (bucket: string) => (await settingsOf(bucket))?.publicAccessBlock?.ignorePublicAcls === true;
 
 /** Returns the notices. */
-async function importInto(directory: string, { remote = unknownSource(), dryRun = false, onCopied = () => {} } = {}) {
+async function importInto(
+  directory: string,
+  { client = s3.client, remote = unknownSource(), dryRun = false, onCopied = () => {} } = {},
+) {
   const notices: string[] = [];
   const output = { row() {}, notice: (text) => notices.push(text) };
   const context = { output, report: { failed: 0, attempt: (_, work) => work() }, progress: { advance() {} }, by: "", onCopied };
-  await copyBucket(s3.client, { remote, bucket: "old", prefix: "", runtime, directory, dryRun }, context);
+  await copyBucket(client, { remote, bucket: "old", prefix: "", runtime, directory, dryRun }, context);
   return notices;
 }
 
@@ -87,4 +93,17 @@ test.each([false, true])("a mirror's bucket honors public ACLs only if its sourc
   const { publicAccessBlock } = await site.until(site.buckets.readSettings(BUCKET));
   expect(publicAccessBlock?.ignorePublicAcls ?? false).toBe(!honorsAcls);
   expect(said.filter((text) => text.includes("--public-acls honor"))).toHaveLength(honorsAcls ? 0 : 1);
+});
+
+test("a token that may not change the bucket's settings can still import", async () => {
+  await using secure = await SharedConsole.start("secure");
+  for (const [role, path, notices] of [
+    ["writer", "/shared/folder", []],
+    ["editor", "/edited", [expect.stringContaining("qdfs bucket set edited --public-acls ignore")]],
+  ]) {
+    const { token } = await newToken(secure.s3.client, [secure.address], { name: role, role, prefixes: [path], untilMs: 0 });
+    const client = await connect({ addresses: [token], cacheDir: null });
+    expect(await importInto(path, { client }).finally(() => client.close())).toEqual(notices);
+    expect(await secure.s3.client.versions(`${path}/a`)).toHaveLength(1);
+  }
 });

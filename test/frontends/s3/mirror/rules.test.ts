@@ -25,7 +25,7 @@ async function following(keys: readonly string[], options = {}) {
 
 async function importBucket({ client, source, runtime, until }, keep = {}) {
   const report = { failed: 0, attempt: (_, work) => work() };
-  const context = { output: { row() {} }, report, progress: { advance() {} }, by: "" };
+  const context = { output: { row() {}, notice() {} }, report, progress: { advance() {} }, by: "" };
   await until(
     copyBucket(client, { remote: source, bucket: BUCKET, prefix: "", runtime, directory: `/${BUCKET}`, keep }, context),
   );
