@@ -153,7 +153,7 @@ export class Call implements Disposable {
     const details = { path, address: this.#address };
     if (!this.#mayHaveChanged)
       return new QdfsError(code, `${path}: ${why}${this.#isChange ? "; nothing was done" : ""}`, details);
-    const check = shellCommand`qdfs versions --grpc ${typedName(path)}`;
-    return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${path} was changed: ${why}. Check with "${check}"`, details);
+    const hint = `\`${shellCommand`qdfs versions --grpc ${typedName(path)}`}\` shows whether it was done`;
+    return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${path} was changed: ${why}`, { ...details, hint });
   }
 }

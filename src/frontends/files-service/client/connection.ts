@@ -107,7 +107,15 @@ export class Connection {
 
   async #reconnect(): Promise<void> {
     this.#server.channel.client.close();
-    this.#server = await reachServer(this.runtime, this.#addresses);
+    const server = await reachServer(this.runtime, this.#addresses);
+    // The command has already decided that it can rely on modes and on the other optional fields.
+    if (server.isOld && !this.isOld) {
+      const { client, address } = server.channel;
+      client.close();
+      const message = `the connection was lost, and the server at ${address} has an older version. Run the command again`;
+      throw new QdfsError("CLUSTER_UNREACHABLE", message, { address });
+    }
+    this.#server = server;
     if (this.#isClosed) this.close();
   }
 }
