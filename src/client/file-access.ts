@@ -28,6 +28,8 @@ export interface FileAccess extends Pick<FileClient, "put" | "versions" | "close
   list(prefix: string, options?: ListOptions): FileListing;
   /** What Files tells in place of the cluster map. Servers of 0.6.0 tell nothing. */
   describeCluster?(): Promise<FilesCluster | undefined>;
+  /** What Files tells in place of a listing of the trash. Use the function `isInTrash`. */
+  checkTrash?(path: string): Promise<boolean | undefined>;
 }
 
 export interface VersionWithKind extends FileVersion {
@@ -55,6 +57,12 @@ export interface FileListing extends AsyncIterable<NodeEntry> {
 /** Whether this is the direct client, which also knows the cluster map, the trash and the past. */
 export function isDirect(files: FileAccess): files is Client {
   return "map" in files;
+}
+
+/** Whether the trash has something at or below this path. Resolves with undefined if the server is too old to tell. */
+export async function isInTrash(files: FileAccess, path: string): Promise<boolean | undefined> {
+  if (!isDirect(files)) return await files.checkTrash?.(path);
+  return (await Array.fromAsync(files.trash(path, { limit: 1, withEmpty: true }))).length > 0;
 }
 
 /** The direct client, for work that commands refuse with --grpc before they connect. */

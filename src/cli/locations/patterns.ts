@@ -1,6 +1,6 @@
 /** Patterns such as `/photos/*.jpg`, which mean all files and directories that match. */
 
-import { type FileAccess, isDirect } from "../../client/file-access.ts";
+import { type FileAccess, isInTrash } from "../../client/file-access.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
 import { isExact, ROOT } from "../../core/base/path.ts";
@@ -79,9 +79,8 @@ export function candidatesOf(name: Path, top: Path): readonly Candidate[] {
 async function isKnownName(client: FileAccess, path: Path): Promise<boolean> {
   const hasVersions = async (name: Path) => Boolean((await ifFound(client.versions(name, { limit: 1 })))?.length);
   if (await hasVersions(path)) return true;
-  // Files cannot list the trash, so it finds a deleted directory only if that had a marker.
-  if (!isDirect(client)) return await hasVersions(markerOf(path));
-  return (await Array.fromAsync(client.trash(path, { limit: 1, withEmpty: true }))).length > 0;
+  // Files of 0.6.0 finds a deleted directory only if that had a marker.
+  return (await isInTrash(client, path)) ?? (await hasVersions(markerOf(path)));
 }
 
 async function* existing(client: FileAccess, directory: Path, isDeep: boolean, item: TypedItem): AsyncIterable<Candidate> {

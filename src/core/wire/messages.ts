@@ -3101,6 +3101,8 @@ export interface ListFilesRequest {
   readonly after: string;
   /** list nothing, and reply with `cluster`; this needs no SuperNode */
   readonly describeCluster?: boolean;
+  /** list nothing, and reply with `inTrash` */
+  readonly checkTrash?: boolean;
 }
 
 export interface ListFilesReply {
@@ -3114,6 +3116,8 @@ export interface ListFilesReply {
   /** how old an eventual listing may be */
   readonly ageMs?: number;
   readonly cluster?: FilesCluster | null;
+  /** the trash has something at or below `path` */
+  readonly inTrash?: boolean;
 }
 
 export interface FilesCluster {

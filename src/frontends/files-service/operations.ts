@@ -1,6 +1,7 @@
 /** Translates the messages of files.proto into calls of the client, and the results back. */
 
 import type { Client } from "../../client/client.ts";
+import { isInTrash } from "../../client/file-access.ts";
 import type { ObjectPutOptions } from "../../client/objects.ts";
 import type { Content, ExpectedVersion, ReadFacts, ReadOptions } from "../../client/types.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
@@ -130,8 +131,11 @@ export class FileOperations {
     return this.#replyOf(await this.#client.stat(this.#path, readOptionsOf(request)));
   }
 
-  async list({ recursive, datanode, eventual, limit, after, describeCluster }: ListFilesRequest): Promise<ListFilesReply> {
-    if (describeCluster) return { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", cluster: await this.#cluster() };
+  async list(request: ListFilesRequest): Promise<ListFilesReply> {
+    const empty = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "" };
+    if (request.describeCluster) return { ...empty, cluster: await this.#cluster() };
+    if (request.checkTrash) return { ...empty, inTrash: await isInTrash(this.#client, this.#path) };
+    const { recursive, datanode, eventual, limit, after } = request;
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
     const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 2, after });
     const found = await Array.fromAsync(listing);

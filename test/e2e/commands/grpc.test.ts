@@ -95,7 +95,7 @@ const TABLE: readonly (readonly [line: string, exit: Exit])[] = [
   ["rm ~/a --if-version 2 --json", Exit.DONE],
   ["get ~/a OUT/deleted", Exit.NOT_FOUND],
   ["versions ~/a --json", Exit.DONE],
-  ["rm -r ~/t* --json", Exit.DONE],
+  ["rm -r ~/t?e* --json", Exit.DONE],
   ["ls ~", Exit.NOT_FOUND],
 ];
 
@@ -137,10 +137,10 @@ test.each([
   expect(exit).toBe(Exit.USAGE);
 });
 
-test("a repeated rm -r does not take the name of the deleted directory for a pattern", async () => {
-  await Promise.all(["/app/[id]/page", "/app/i/page"].map((path) => putText(cluster, path, "kept")));
-  await cluster.ok(["rm", "--grpc", "-r", "/app/[id]"]);
-  expect((await cluster.run(["rm", "--grpc", "-r", "/app/[id]"])).exit).toBe(Exit.USAGE);
+test.each(["/app/[id]", "/app/*"])("a repeated rm -r does not take the deleted directory %s for a pattern", async (name) => {
+  await Promise.all([`${name}/page`, "/app/i/page"].map((path) => putText(cluster, path, "kept")));
+  await cluster.ok(["rm", "--grpc", "-r", name]);
+  expect((await cluster.run(["rm", "--grpc", "-r", name])).exit).toBe(Exit.NOT_FOUND);
   expect(await textOf(cluster, "/app/i/page")).toBe("kept");
 });
 
@@ -159,6 +159,8 @@ test.if(LONG)(
     const put = await run("put", "-r", source, "/tree");
     expect(put.stderr).toMatch(/too old to store permission bits.*too old to store a symbolic link/s);
     expect(put.exit).not.toBe(Exit.DONE);
+
+    expect(await run("rm", "-r", "/t*")).toMatchObject({ exit: Exit.USAGE, stderr: expect.stringContaining("too old") });
 
     const out = newDir();
     writeFileSync(join(out, "a.txt"), "replaced");

@@ -71,7 +71,7 @@ export class RmCommand extends WriteCommand {
     const wanted = typedItems(this.files, parse, { filesOnly: !this.recursive });
     return await this.withFiles(async (client) => {
       const targets = discarded === undefined ? await expanded(client, wanted) : wanted;
-      if (this.grpc && this.recursive) refuseDoubtfulPatterns(wanted, targets);
+      if (client.lacksAttributes && this.recursive) refusePatterns(wanted, targets);
       const swept = await sweptByPaths(client, wanted, targets, this.recursive);
       if (swept !== undefined)
         await (await import("../../locations/deletion-warnings.ts")).warnOfEmptying(client, output, this, swept);
@@ -142,19 +142,12 @@ export class RmCommand extends WriteCommand {
   }
 }
 
-/**
- * Files cannot list the trash, so a repeated `rm -r '/app/[id]'` could take the name for a pattern, and delete /app/i. Patterns
- * with nothing but stars are allowed, because they are common, and directories with such names are not.
- */
-function refuseDoubtfulPatterns(typed: Paths, targets: Paths): void {
-  const doubtful = typed.find(({ path }) => /[?[{\\]/.test(path) && !targets.some((target) => target.path === path));
-  if (doubtful === undefined) return;
-  const { path } = doubtful;
-  const hint = "name each directory, or use * as the only wildcard";
-  throw new QdfsError("BAD_USAGE", `--grpc cannot check whether ${typedName(path)} is a pattern or a deleted directory`, {
-    path,
-    hint,
-  });
+/** Files of 0.6.0 cannot check the trash, so a repeated `rm -r '/app/[id]'` would take that for a pattern, and delete /app/i. */
+function refusePatterns(typed: Paths, targets: Paths): void {
+  const path = typed.find((item) => !targets.some((target) => target.path === item.path))?.path;
+  if (path === undefined) return;
+  const message = `the server is too old to tell --grpc whether ${typedName(path)} is a pattern or a deleted directory`;
+  throw new QdfsError("BAD_USAGE", message, { path, hint: "name each directory, or upgrade the server" });
 }
 
 /** No listing shows the objects that a move has left out. A token for a part of a bucket cannot read their record either. */

@@ -5844,7 +5844,7 @@ function writeFileInfo(w: DirectWriter, m: Message): void {
   if (m.headers != null) for (const key in m.headers) w.uint32(114).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
 }
 function readListFilesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false };
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5855,6 +5855,7 @@ function readListFilesRequest(r: StrictReader, outer: number): Message {
       case 40: m.limit = r.uint32(); break;
       case 50: m.after = r.string(); break;
       case 56: m.describeCluster = r.bool(); break;
+      case 64: m.checkTrash = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5869,9 +5870,10 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.limit != null) w.uint32(40).uint32(m.limit);
   if (m.after != null) w.uint32(50).string(m.after);
   if (m.describeCluster != null) w.uint32(56).bool(m.describeCluster);
+  if (m.checkTrash != null) w.uint32(64).bool(m.checkTrash);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null };
+  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5881,6 +5883,7 @@ function readListFilesReply(r: StrictReader, outer: number): Message {
       case 34: m.unconfirmed = r.string(); break;
       case 40: m.ageMs = r.uint64(); break;
       case 50: m.cluster = m.cluster == null && !r.merges ? readFilesCluster(r, r.enter()) : r.merged(tag, m.cluster, readFilesCluster); break;
+      case 56: m.inTrash = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5894,6 +5897,7 @@ function writeListFilesReply(w: DirectWriter, m: Message): void {
   if (m.unconfirmed != null) w.uint32(34).string(m.unconfirmed);
   if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
   if (m.cluster != null) { w.uint32(50).fork(); writeFilesCluster(w, m.cluster); w.ldelim(); }
+  if (m.inTrash != null) w.uint32(56).bool(m.inTrash);
 }
 function readFilesCluster(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, quorumName: "", datanodes: [], tombstoneGraceMs: 0 };

@@ -18,7 +18,7 @@ import { codeOf } from "../../../core/base/errors.ts";
 import { checkedDirectory, checkedName } from "../../../core/base/register-name.ts";
 import { LIST_PAGE_MAX } from "../../../core/limits.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
-import type { FileChangeReply, FilesCluster } from "../../../core/wire/messages.ts";
+import type { FileChangeReply, FilesCluster, ListFilesReply, ListFilesRequest } from "../../../core/wire/messages.ts";
 import type { Connection } from "./connection.ts";
 import { openFile, versionOf } from "./download.ts";
 import { PagedListing } from "./listing.ts";
@@ -96,19 +96,24 @@ export class FilesClient implements FileAccess {
     return new PagedListing(this.#connection, { ...options, path: checkedDirectory(prefix), timeoutMs: this.#options.timeoutMs });
   }
 
-  /** Resolves with undefined if the server is too old to tell. */
   async describeCluster(): Promise<FilesCluster | undefined> {
-    if (this.#connection.isOld) return undefined;
-    const request = { path: "/", recursive: false, datanode: "", eventual: true, limit: 1, after: "", describeCluster: true };
-    const bytes = await this.#connection.unary("List", codecOf("ListFilesRequest").encode(request), {
-      path: "/",
-      ...this.#with({}),
-    });
-    return codecOf("ListFilesReply").decode(bytes).cluster ?? undefined;
+    return (await this.#ask("/", { describeCluster: true }))?.cluster ?? undefined;
+  }
+
+  async checkTrash(path: string): Promise<boolean | undefined> {
+    return (await this.#ask(path, { checkTrash: true }))?.inTrash;
   }
 
   async close(): Promise<void> {
     this.#connection.close();
+  }
+
+  /** Makes a call of List that lists nothing. Resolves with undefined if the server is too old for the question. */
+  async #ask(path: string, question: Partial<ListFilesRequest>): Promise<ListFilesReply | undefined> {
+    if (this.#connection.isOld) return undefined;
+    const request = { path, recursive: false, datanode: "", eventual: false, limit: 1, after: "", ...question };
+    const bytes = await this.#connection.unary("List", codecOf("ListFilesRequest").encode(request), { path, ...this.#with({}) });
+    return codecOf("ListFilesReply").decode(bytes);
   }
 
   /** Reports the warnings of a change, and returns its result. */
