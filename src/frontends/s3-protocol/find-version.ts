@@ -80,7 +80,8 @@ export async function* storedAs(
     }
   if (isFound) return;
   const [, bucket = ""] = path.split("/", 2);
-  if (!(await store.buckets.settings(bucket))?.hasImportedIds) return void parseId(id);
+  // Another store's ID can have any form, but it is never empty.
+  if (id === "" || !(await store.buckets.settings(bucket))?.hasImportedIds) return void parseId(id);
   const imported = await withImportedId(store, path, periods, id);
   if (imported !== undefined) yield imported;
 }

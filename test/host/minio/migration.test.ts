@@ -384,6 +384,19 @@ test.if(LONG)("the doctor reports a bucket that an earlier release has moved, an
   expect(await findings()).toEqual([]);
 });
 
+test("a deletion with an empty version ID does not report success in a moved bucket", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  minio.bucket("data", VERSIONED);
+  minio.object("data/a", { id: uuid(1), body: "first" });
+  await copy(s3, minio);
+  expect((await s3.send("DELETE", "/data/a?versionId=")).status).toBe(400);
+  const batch = await s3.send("POST", "/data?delete", "<Delete><Object><Key>a</Key><VersionId/></Object></Delete>");
+  expect(batch.text).toContain("<Code>InvalidArgument</Code>");
+  expect((await s3.send("DELETE", `/data/a?versionId=${uuid(2)}`)).status).toBe(204);
+  expect((await s3.send("GET", "/data/a?versionId=")).text).toBe("first");
+});
+
 test.if(LONG)("actions for versions give a moved user nothing that MinIO refused", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
