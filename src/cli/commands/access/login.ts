@@ -4,6 +4,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses } from "../../../core/base/units.ts";
 import { readSecretFile, STDIN } from "../../../host/local/small-file.ts";
 import { QdfsCommand } from "../../base/base-command.ts";
+import { blockedPortError } from "../../base/blocked-ports.ts";
 import { type Clusters, readClusters, writeClusters } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -34,10 +35,7 @@ export class LoginCommand extends QdfsCommand {
     const token = tokenIn(addresses);
     if (token === undefined)
       throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");
-    const { connect } = await import("../../../client/connect.ts");
-    const client = await connect({ addresses });
-    const { clusterId, supernodes } = client.map;
-    await client.close();
+    const { clusterId, supernodes = [], blocked } = await checkToken(addresses);
     const clusters = readClusters();
     const name = this.name ?? nameFor(token, clusters);
     const others = [...clusters].filter(([other]) => other !== name);
@@ -50,8 +48,34 @@ export class LoginCommand extends QdfsCommand {
     const then = process.env.QDFS_SUPERNODE
       ? "Commands use it once you have unset QDFS_SUPERNODE"
       : "All commands use it from now on";
-    output.row({ cluster: name, clusterId }, `logged in to cluster ${clusterId}${name === MAIN ? "" : ` as ${name}`}. ${then}`);
+    const cluster = clusterId === undefined ? "the cluster" : `cluster ${clusterId}`;
+    output.row({ cluster: name, clusterId }, `logged in to ${cluster}${name === MAIN ? "" : ` as ${name}`}. ${then}`);
+    if (blocked !== undefined) output.warning(`warning: ${blocked.message}\n  ${blocked.details.hint}`, { grpcOnly: true });
     return Exit.DONE;
+  }
+}
+
+interface CheckedToken {
+  readonly clusterId?: string;
+  readonly supernodes?: readonly string[];
+  /** Why only the service Files could be asked, which tells neither of the other fields. */
+  readonly blocked?: QdfsError;
+}
+
+/** @throws QdfsError ACCESS_DENIED, CLUSTER_UNREACHABLE */
+async function checkToken(addresses: readonly string[]): Promise<CheckedToken> {
+  const { connect } = await import("../../../client/connect.ts");
+  try {
+    const client = await connect({ addresses });
+    const { clusterId, supernodes } = client.map;
+    await client.close();
+    return { clusterId, supernodes };
+  } catch (error) {
+    const blocked = await blockedPortError(error, addresses);
+    if (blocked === undefined) throw error;
+    const { connectFiles } = await import("../../../frontends/files-service/connect.ts");
+    await (await connectFiles({ addresses })).close();
+    return { blocked };
   }
 }
 
