@@ -47,11 +47,14 @@ interface TrashCheck {
 /** Call this before the first change. `what` is the object of "this command deletes". */
 export async function warnOfEmptying(client: FileAccess, output: Output, deletion: Deletion, what: string): Promise<void> {
   const headline = `warning: this command ${deletion.dryRun ? "would delete" : "deletes"} ${what}`;
-  if (isDirect(client)) await warnWithRestore(client, output, deletion, headline);
-  else
-    output.warning(`${headline}\n  With --grpc, the settings of buckets cannot be read, so they may have no trash.`, {
-      emptied: ROOT,
-    });
+  if (isDirect(client)) return await warnWithRestore(client, output, deletion, headline);
+  const lines = [headline, "With --grpc, the settings of buckets cannot be read, so they may have no trash."];
+  if (!deletion.dryRun)
+    lines.push(
+      "To bring the files back, run this on a machine that reaches all ports of this cluster: qdfs restore -r /",
+      "That restores the whole trash, including files that were deleted earlier. Preview it with --dry-run.",
+    );
+  output.warning(lines.join("\n  "), { emptied: ROOT });
 }
 
 /** Call this before the first change. Moving back is the better undo, because it needs no trash and leaves no copies. */

@@ -150,6 +150,13 @@ test("rm warns before it empties the top directory, and says what it cannot chec
   expect(stderr).toMatch(/would delete every file under \/.*may have no trash.*stay in force/s);
 });
 
+test("the command that rm -r / advises brings the files back", async () => {
+  await putText(cluster, "/undone/file", "text");
+  const { stderr } = await cluster.ok(["rm", "--grpc", "-r", "/"]);
+  await cluster.ok(/: qdfs (restore .*)/.exec(stderr)?.[1]?.split(" ") ?? []);
+  expect(await textOf(cluster, "/undone/file")).toBe("text");
+});
+
 test.if(LONG)(
   "with servers of 0.6.0, links and modes are reported, new files are private, and replaced ones keep their modes",
   async () => {
