@@ -26,6 +26,8 @@ export interface FileAccess extends Pick<FileClient, "put" | "versions" | "close
   head(path: string, options?: HeadOptions): Promise<VersionWithKind | undefined>;
   remove(path: string, options?: Pick<RemoveOptions, "ifVersion" | "by" | "timeoutMs">): Promise<ChangeResult>;
   list(prefix: string, options?: ListOptions): FileListing;
+  /** What Files tells in place of the record of left-out objects. Use the function `findLeftOut`. */
+  listLeftOut?(directory: string): AsyncIterable<string>;
   /** What Files tells in place of the cluster map. Servers of 0.6.0 tell nothing. */
   describeCluster?(): Promise<FilesCluster | undefined>;
   /** What Files tells in place of a listing of the trash. Use the function `isInTrash`. */

@@ -3103,6 +3103,10 @@ export interface ListFilesRequest {
   readonly describeCluster?: boolean;
   /** list nothing, and reply with `inTrash` */
   readonly checkTrash?: boolean;
+  /** list nothing, and reply with a page of `leftOut`, which may be empty */
+  readonly leftOut?: boolean;
+  /** look for a SuperNode only this long, at most 5,000; 0: the usual time */
+  readonly reachMs?: number;
 }
 
 export interface ListFilesReply {
@@ -3118,6 +3122,8 @@ export interface ListFilesReply {
   readonly cluster?: FilesCluster | null;
   /** the trash has something at or below `path` */
   readonly inTrash?: boolean;
+  /** the files below `path` that a move from MinIO has not fetched yet */
+  readonly leftOut?: readonly string[];
 }
 
 export interface FilesCluster {

@@ -7,6 +7,7 @@
  */
 
 import type { Client } from "../../client/client.ts";
+import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import { forEachConcurrently, inParallel } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -15,6 +16,7 @@ import { parseJson } from "../../core/base/json.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { bucketName, isAtOrBelow, leftOutName } from "../../core/base/register-name.ts";
 import { decodeSettings } from "../../core/bucket-settings/settings.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { FILES_IN_FLIGHT, PATH_BYTES_MAX } from "../../core/limits.ts";
 import { isBucketName } from "./bucket-name.ts";
 
@@ -80,16 +82,44 @@ export class LeftOutRecord {
 }
 
 /** Calls `found` for each object below a directory that is still left out. */
-export async function findLeftOut(client: Client, directory: Path, found: (path: Path) => void): Promise<void> {
+export async function findLeftOut(files: FileAccess, directory: Path, found: (path: Path) => void): Promise<void> {
+  if (isDirect(files))
+    await inParallel(recordedBelow(files, directory), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, ifMarked(files, found));
+  else for await (const path of files.listLeftOut?.(directory) ?? []) found(path);
+}
+
+/** Checks the first `count` recorded paths after `after`. `nextAfter` is empty if there are no more. */
+export async function pageOfLeftOut(
+  client: Client,
+  directory: Path,
+  after: string,
+  count: number,
+): Promise<{ leftOut: Path[]; nextAfter: string }> {
+  const recorded = (await Array.fromAsync(recordedBelow(client, directory))).filter((path) => path > after).sort();
+  const page = recorded.slice(0, count);
+  const leftOut: Path[] = [];
+  await forEachConcurrently(
+    page,
+    FILES_IN_FLIGHT,
+    ifMarked(client, (path) => leftOut.push(path)),
+  );
+  return { leftOut, nextAfter: recorded.length > count ? (page.at(-1) ?? "") : "" };
+}
+
+function ifMarked(client: Client, found: (path: Path) => void): (path: Path) => Promise<void> {
+  return async (path) => {
+    if ((await client.leftOut.read(path)) !== undefined) found(path);
+  };
+}
+
+async function* recordedBelow(client: Client, directory: Path): AsyncGenerator<Path> {
+  if (!hasFeature(client.map, "leftOutObjects")) return;
   const tops = directory === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path: directory, directory: true }];
   const buckets = tops.flatMap((top) => (top.directory ? top.path.split("/").slice(1, 2) : [])).filter(isBucketName);
-  const check = async (path: Path): Promise<void> => {
-    if (isAtOrBelow(path, directory) && (await client.leftOut.read(path)) !== undefined) found(path);
-  };
   for (const bucket of buckets) {
     const stored = await ifFound(client.read(bucketName(`/${bucket}`), { timeoutMs: SETTINGS_TIMEOUT_MS }));
-    if (stored !== undefined && decodeSettings(stored.bytes).leftOut === "pending")
-      await inParallel(new LeftOutRecord(client, bucket).paths(), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, check);
+    if (stored === undefined || decodeSettings(stored.bytes).leftOut !== "pending") continue;
+    for await (const path of new LeftOutRecord(client, bucket).paths()) if (isAtOrBelow(path, directory)) yield path;
   }
 }
 

@@ -7,6 +7,7 @@ import type { Content, ExpectedVersion, ReadFacts, ReadOptions } from "../../cli
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { checkedDirectory } from "../../core/base/register-name.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
 import {
@@ -25,10 +26,13 @@ import {
   type StatFileRequest,
   type Version,
 } from "../../core/wire/messages.ts";
+import { pageOfLeftOut } from "../buckets/left-out.ts";
 
 /** Pages of these sizes stay below the 4 MiB that gRPC clients accept by default. */
 const ENTRIES_MAX = 1_000;
 const VERSIONS_MAX = 100;
+
+const REACH_MS_MAX = 5_000;
 
 export interface OpenedFile {
   /** The reply without its content. */
@@ -137,7 +141,19 @@ export class FileOperations {
     if (request.checkTrash) return { ...empty, inTrash: await isInTrash(this.#client, this.#path) };
     const { recursive, datanode, eventual, limit, after } = request;
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
-    const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 2, after });
+    if (request.leftOut) {
+      await this.#client.refreshMap();
+      return { ...empty, ...(await pageOfLeftOut(this.#client, checkedDirectory(this.#path), after, count)) };
+    }
+    const reach = request.reachMs ? { reachMs: Math.min(request.reachMs, REACH_MS_MAX) } : {};
+    const listing = this.#client.list(this.#path, {
+      recursive,
+      node: datanode || undefined,
+      eventual,
+      limit: count + 2,
+      after,
+      ...reach,
+    });
     const found = await Array.fromAsync(listing);
     // A file and a directory can have the same path. They stay on one page, because the next one begins after that path.
     const end = found[count]?.path === found[count - 1]?.path ? count + 1 : count;

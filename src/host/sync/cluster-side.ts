@@ -8,7 +8,6 @@ import { ifFound } from "../../core/base/if-found.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
 import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { nameBelow } from "../../core/base/relative-path.ts";
-import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { Kind, type ListEntry } from "../../core/wire/messages.ts";
 import { findLeftOut } from "../../frontends/buckets/left-out.ts";
 import { author } from "../local/author.ts";
@@ -89,7 +88,6 @@ export class ClusterSide implements TreeSide {
   }
 
   async reportLeftOut(failed: OnFailure): Promise<void> {
-    if (!isDirect(this.#client) || !hasFeature(this.#client.map, "leftOutObjects")) return;
     try {
       await findLeftOut(this.#client, this.#root, (path) => {
         if (this.#options.ignored?.({ name: nameBelow(this.#root, path), kind: "file" }) !== true) failed(path, notArrived(path));
@@ -97,6 +95,7 @@ export class ClusterSide implements TreeSide {
     } catch (error) {
       // A token for one folder cannot read the record, and files must remain readable while its replicas are down.
       if (!isOperatingFailure(error)) throw error;
+      if (!isDirect(this.#client)) return;
       this.#mayHaveLeftOut = true;
     }
   }

@@ -85,7 +85,7 @@ test.if(LONG)("qdfs import copies a directory into any cluster, and a second run
 });
 
 test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except what was deleted since", async () => {
-  const keys = ["wanted", "deleted", "version", "folder/a"];
+  const keys = ["wanted", "deleted", "version", "folder/a", "far/a"];
   const minio = new MinioWriter(newDir());
   minio.bucket("old", VERSIONED);
   for (const key of keys) minio.object(`old/${key}`, { id: uuid(1), body: "x", internal: { "X-Minio-Internal-unknown": "x" } });
@@ -98,13 +98,15 @@ test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except
   expect(await qdfs("cat", "/old/wanted")).toContain("has left it out");
   await send(server, "DELETE", "old/deleted");
   await send(server, "DELETE", "old/version", { query: `versionId=${uuid(1)}` });
+  expect(await qdfs("get", "--grpc", "-r", "/old", newDir())).toMatch(/far\/a exists, but .* has left it out/);
+  expect(await qdfs("rm", "--grpc", "-r", "/old/far")).toContain("1 file that the move from MinIO has left out");
   expect(await qdfs("rm", "-r", "/old/folder")).toContain("will not be fetched");
   expect(await qdfs("import", "--left-out", `${running.endpoint}/other`)).toContain("has no record");
-  expect(await qdfs("import", "--left-out", running.endpoint)).toMatch(/1 copied .* 3 skipped/);
+  expect(await qdfs("import", "--left-out", running.endpoint)).toMatch(/1 copied .* 4 skipped/);
   expect((await send(server, "GET", "old")).text().match(/(?<=<Key>)[^<]+/g)).toEqual(["wanted"]);
   expect(await qdfs("doctor")).not.toContain("--left-out");
   await server[Symbol.asyncDispose]();
   await using removing = await launch(minio.root, ["--remove-minio"]);
   await until(() => removing.log().includes("--remove-minio deleted"), "the removal has ended");
-  expect(removing.log()).toMatch(/files of 1 object that .* has fetched.*kept 3 objects that qdfs lacks/s);
+  expect(removing.log()).toMatch(/files of 1 object that .* has fetched.*kept 4 objects that qdfs lacks/s);
 });

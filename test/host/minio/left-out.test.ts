@@ -7,7 +7,7 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { leftOutName } from "../../../src/core/base/register-name.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
-import { LeftOutRecord } from "../../../src/frontends/buckets/left-out.ts";
+import { LeftOutRecord, pageOfLeftOut } from "../../../src/frontends/buckets/left-out.ts";
 import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
 import { fetchLeftOut } from "../../../src/frontends/s3/import/left-out.ts";
 import { isFetched } from "../../../src/host/minio/read-back.ts";
@@ -169,6 +169,13 @@ test("a copy of a tree reports its left-out objects, and never takes one for del
   await reported(side);
   const find = (name: string) => side.find({ name, kind: "file", location: name, sizeBytes: 0, modifiedAtMs: 0 });
   expect([await until(codeFrom(find("a"))), await until(find("b"))]).toEqual(["WRONG_STATE", undefined]);
+});
+
+test("the pages of left-out objects continue after one whose objects have all been written", async () => {
+  const { client, until } = await moved(["b", "a"]);
+  await until(client.put(pathOf("a"), NEW));
+  expect(await until(pageOfLeftOut(client, "/", "", 1))).toEqual({ leftOut: [], nextAfter: pathOf("a") });
+  expect(await until(pageOfLeftOut(client, "/", pathOf("a"), 1))).toEqual({ leftOut: [pathOf("b")], nextAfter: "" });
 });
 
 test("an object that MinIO serves but does not list is fetched, too", async () => {

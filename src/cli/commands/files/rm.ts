@@ -152,17 +152,26 @@ function refusePatterns(typed: Paths, targets: Paths): void {
 
 /** No listing shows the objects that a move has left out. A token for a part of a bucket cannot read their record either. */
 async function strikeLeftOut(client: FileAccess, directory: Path): Promise<number> {
-  if (!isDirect(client) || !hasFeature(await client.refreshMap(), "leftOutObjects")) return 0;
-  const [{ Buckets }, { realRuntime }] = await Promise.all([
-    import("../../../frontends/buckets/buckets.ts"),
-    import("../../../adapters/runtime/runtime.ts"),
-  ]);
   try {
+    if (!isDirect(client)) return await removeLeftOut(client, directory);
+    if (!hasFeature(await client.refreshMap(), "leftOutObjects")) return 0;
+    const [{ Buckets }, { realRuntime }] = await Promise.all([
+      import("../../../frontends/buckets/buckets.ts"),
+      import("../../../adapters/runtime/runtime.ts"),
+    ]);
     return await new Buckets(client, realRuntime("quiet")).strikeLeftOut(directory);
   } catch (error) {
     if (codeOf(error) === "ACCESS_DENIED") return 0;
     throw asQdfsError(error);
   }
+}
+
+/** Files cannot strike an object from the record, but a deletion has that effect, too. */
+async function removeLeftOut(client: FileAccess, directory: Path): Promise<number> {
+  let count = 0;
+  for await (const path of client.listLeftOut?.(directory) ?? [])
+    if ((await ifFound(client.remove(path, { by: author() }))) !== undefined) count += 1;
+  return count;
 }
 
 /** Removes a directory's marker. Returns false if there is none, as for a directory that exists only through its contents. */

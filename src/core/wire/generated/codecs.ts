@@ -5844,7 +5844,7 @@ function writeFileInfo(w: DirectWriter, m: Message): void {
   if (m.headers != null) for (const key in m.headers) w.uint32(114).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
 }
 function readListFilesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false };
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false, leftOut: false, reachMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5856,6 +5856,8 @@ function readListFilesRequest(r: StrictReader, outer: number): Message {
       case 50: m.after = r.string(); break;
       case 56: m.describeCluster = r.bool(); break;
       case 64: m.checkTrash = r.bool(); break;
+      case 72: m.leftOut = r.bool(); break;
+      case 80: m.reachMs = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -5871,9 +5873,11 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.after != null) w.uint32(50).string(m.after);
   if (m.describeCluster != null) w.uint32(56).bool(m.describeCluster);
   if (m.checkTrash != null) w.uint32(64).bool(m.checkTrash);
+  if (m.leftOut != null) w.uint32(72).bool(m.leftOut);
+  if (m.reachMs != null) w.uint32(80).uint32(m.reachMs);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false };
+  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false, leftOut: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5884,6 +5888,7 @@ function readListFilesReply(r: StrictReader, outer: number): Message {
       case 40: m.ageMs = r.uint64(); break;
       case 50: m.cluster = m.cluster == null && !r.merges ? readFilesCluster(r, r.enter()) : r.merged(tag, m.cluster, readFilesCluster); break;
       case 56: m.inTrash = r.bool(); break;
+      case 66: m.leftOut.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -5898,6 +5903,7 @@ function writeListFilesReply(w: DirectWriter, m: Message): void {
   if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
   if (m.cluster != null) { w.uint32(50).fork(); writeFilesCluster(w, m.cluster); w.ldelim(); }
   if (m.inTrash != null) w.uint32(56).bool(m.inTrash);
+  if (m.leftOut != null) for (const value of m.leftOut) w.uint32(66).string(value);
 }
 function readFilesCluster(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, quorumName: "", datanodes: [], tombstoneGraceMs: 0 };

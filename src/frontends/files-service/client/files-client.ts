@@ -104,6 +104,15 @@ export class FilesClient implements FileAccess {
     return (await this.#ask(path, { checkTrash: true }))?.inTrash;
   }
 
+  async *listLeftOut(directory: string): AsyncGenerator<string> {
+    let after = "";
+    do {
+      const page = await this.#ask(directory, { leftOut: true, limit: 0, after });
+      yield* page?.leftOut ?? [];
+      after = page?.nextAfter ?? "";
+    } while (after !== "");
+  }
+
   async close(): Promise<void> {
     this.#connection.close();
   }

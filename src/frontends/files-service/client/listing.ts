@@ -24,10 +24,10 @@ export class PagedListing implements FileListing {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<NodeEntry> {
-    const { path, recursive = false, eventual = false, node = "" } = this.#options;
+    const { path, recursive = false, eventual = false, node = "", reachMs } = this.#options;
     let { after = "", limit: left = Number.POSITIVE_INFINITY } = this.#options;
     do {
-      const request = { path, recursive, eventual, datanode: String(node), after, limit: Math.min(left, LIST_PAGE_MAX) };
+      const request = { path, recursive, eventual, datanode: String(node), after, reachMs, limit: Math.min(left, LIST_PAGE_MAX) };
       const bytes = await this.#connection.unary("List", codecOf("ListFilesRequest").encode(request), this.#options);
       const page = codecOf("ListFilesReply").decode(bytes);
       this.incomplete ||= page.incomplete;
