@@ -10,7 +10,7 @@ import { stopProgress } from "./stderr.ts";
 
 /** What the user can do next, if the message alone does not say it. */
 const HINTS: Partial<Record<ErrorCode, string>> = {
-  OUTCOME_UNKNOWN: "`qdfs stat PATH` and `qdfs versions PATH` show whether it was done",
+  OUTCOME_UNKNOWN: "`qdfs versions PATH` shows whether it was done; add --grpc if this command had it",
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
   STORAGE_FULL:
     "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently",

@@ -263,6 +263,17 @@ test("a silent pipe sends empty pieces, and does not count as a stalled server",
   expect((await read("/pipe")).equals(large)).toBe(true);
 });
 
+test("an unknown outcome that the server reports advises only a command that works through one port", async () => {
+  const told = new QdfsError("OUTCOME_UNKNOWN", 'no answer. Check with "qdfs stat /a": it was changed if …');
+  tamper = () => ({ receive: () => Promise.reject(told) });
+  const details = { hint: expect.stringContaining("qdfs versions --grpc /a") };
+  expect(await files.remove("/a").catch((error: unknown) => error)).toMatchObject({
+    code: told.code,
+    message: "no answer",
+    details,
+  });
+});
+
 test("a stalled server fails a read, leaves a change unknown, and stops an upload from reading its source", async () => {
   tamper = ({ signal }) => ({
     receive: () => new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason))),

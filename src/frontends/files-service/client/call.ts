@@ -138,8 +138,11 @@ export class Call implements Disposable {
     const code = String(ended.metadata.get(ERROR_KEY)[0]);
     // The complete error is missing if it is very long, or if the server is older than 0.7.0.
     const told = errorFromStatus(ended) ?? (isErrorCode(code) ? new QdfsError(code, ended.details, { path }) : undefined);
+    // The server's message advises `qdfs stat`, which needs more than this port.
+    if (told?.code === "OUTCOME_UNKNOWN")
+      return this.#unknown(told.message.replace(/\. Check with "qdfs stat .*/s, ""), told.details);
     if (told !== undefined) {
-      const isClear = !this.#mayHaveChanged || isDefinite(told.code) || told.code === "OUTCOME_UNKNOWN";
+      const isClear = !this.#mayHaveChanged || isDefinite(told.code);
       return isClear ? told : this.#unfinished(told.code, told.message);
     }
     if (ended.code === status.UNIMPLEMENTED)
@@ -153,7 +156,11 @@ export class Call implements Disposable {
     const details = { path, address: this.#address };
     if (!this.#mayHaveChanged)
       return new QdfsError(code, `${path}: ${why}${this.#isChange ? "; nothing was done" : ""}`, details);
-    const hint = `\`${shellCommand`qdfs versions --grpc ${typedName(path)}`}\` shows whether it was done`;
-    return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${path} was changed: ${why}`, { ...details, hint });
+    return this.#unknown(`cannot tell whether ${path} was changed: ${why}`, details);
+  }
+
+  #unknown(message: string, details: QdfsError["details"]): QdfsError {
+    const hint = `\`${shellCommand`qdfs versions --grpc ${typedName(this.#path)}`}\` shows whether it was done`;
+    return new QdfsError("OUTCOME_UNKNOWN", message, { ...details, hint });
   }
 }
