@@ -26,6 +26,8 @@ const KIND_OF_FOLDER: Readonly<Record<string, keyof MinioRecords>> = {
 };
 
 const Deleted = v.object({ deleted: v.literal(true) });
+/** MinIO writes neither of these fields. */
+const WrittenBySilo = v.union([Deleted, v.object({ revokedBefore: v.string() })]);
 const COMMON_FIELDS = { version: v.optional(v.number()), updatedAt: TimeNs, deleted: v.optional(v.literal(false)) };
 // The records are strict objects, because an unknown field might take a right away.
 const Identity = v.strictObject({
@@ -101,6 +103,7 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     groupPolicies: new Map(),
   };
   let areRightsKnown = source.arePoliciesInForce;
+  let isSilo = false;
   const revisions = new Map<string, Revision>();
   const revisionOf: RevisionOf = (kind, name) => revisions.get(`${kind}/${name}`) ?? {};
   const policyNames: string[] = [];
@@ -109,7 +112,9 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     const place = placeOf(name);
     try {
       if (found.kind === "unreadable") throw unsupported(found.why);
-      revisions.set(`${place.kind}/${place.name}`, addRecord(records, place, jsonIn(await source.readRecord(found.path))));
+      const json = jsonIn(await source.readRecord(found.path));
+      isSilo ||= v.is(WrittenBySilo, json);
+      revisions.set(`${place.kind}/${place.name}`, addRecord(records, place, json));
     } catch (error) {
       onObstacle({ kind: "user", name: `the record ${name}`, why: reasonOf(error) });
       // Any other record might have held a Deny for anybody.
@@ -119,7 +124,7 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
   }
   const nowMs = runtime.clock.wallMs();
   const inForce = withoutRevoked(records, revisionOf, rootUser);
-  const complete = policyNames.includes(SILO_POLICY_NAME) ? inForce : withSiloPolicy(inForce);
+  const complete = policyNames.includes(SILO_POLICY_NAME) ? inForce : withSiloPolicy(inForce, isSilo, onObstacle);
   const converted = fromMinio(complete, rootUser, nowMs, "in MINIO_ROOT_USER");
   const context = { nowMs, random: runtime.random, isS3Key: (name: string) => name === rootUser };
   const merged = mergeUsers(NO_USERS, converted.users, context);
@@ -202,10 +207,19 @@ function identityIn(json: unknown, name: string): v.InferOutput<typeof Identity>
 }
 
 /** Adds Silo's built-in policy as a stored one if it is attached, because no gateway has it built in. */
-function withSiloPolicy(records: MinioRecords): MinioRecords {
-  const mappings = [...records.userPolicies.values(), ...records.groupPolicies.values()];
-  const isAttached = mappings.some(({ policy }) => policy.split(",").some((name) => name.trim() === SILO_POLICY_NAME));
-  return isAttached ? { ...records, policies: new Map(records.policies).set(SILO_POLICY_NAME, SILO_POLICY) } : records;
+function withSiloPolicy(records: MinioRecords, isSilo: boolean, onObstacle: OnObstacle): MinioRecords {
+  const mappings = [
+    ...records.users.keys().map((name) => records.userPolicies.get(name)),
+    ...records.groups.keys().map((name) => records.groupPolicies.get(name)),
+  ];
+  const isAttached = mappings.some((mapping) => mapping?.policy.split(",").some((name) => name.trim() === SILO_POLICY_NAME));
+  if (!isAttached) return records;
+  if (isSilo) return { ...records, policies: new Map(records.policies).set(SILO_POLICY_NAME, SILO_POLICY) };
+  const why =
+    "it is attached but not stored, so it is either a deleted policy or Silo's built-in one, which reads all buckets. " +
+    "Detach it, or create a policy of that name";
+  onObstacle({ kind: "user", name: `the policy "${SILO_POLICY_NAME}"`, why });
+  return records;
 }
 
 /** The policy that limits a service account is only in the claims of its session token, a JWT. */

@@ -117,6 +117,16 @@ test("an attached consolereadonly is stored, unless the volume has its own polic
   expect(await actionsWith({ [path]: policyOf(statement("Allow", "GetObject", "one/*")) })).toEqual(["s3:GetObject"]);
 });
 
+test("without a trace of Silo, an attached consolereadonly may be a deleted policy, and grants nothing", async () => {
+  const user = { credentials: recordsAt(undefined)[USER].credentials };
+  const records = { [USER]: user, [USER_MAPPING]: { policy: "consolereadonly" } };
+  expect(await read(records)).toMatchObject({ userPolicy: false, obstacles: [expect.stringContaining("consolereadonly")] });
+  const own = { "policies/consolereadonly/policy.json": policyOf(statement("Allow", "GetObject", "one/*")) };
+  for (const more of [own, { [KEY]: DELETED }])
+    expect(await read({ ...records, ...more })).toMatchObject({ userPolicy: true, obstacles: [] });
+  expect((await read({ [USER_MAPPING]: records[USER_MAPPING] })).obstacles).toEqual([]);
+});
+
 test("CORS rules are copied unless the bucket has some, and invalid ones are an obstacle", async () => {
   const { client, buckets, until } = await openSite();
   await until(buckets.create("web", ""));
