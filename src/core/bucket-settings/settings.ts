@@ -120,7 +120,11 @@ export interface BucketSettings {
   /** Gateways resolve keys as MinIO does (leading-slashes.ts). Releases before 0.7.0 keep this field, but ignore it. */
   readonly dropsLeadingSlashes?: boolean;
   /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
-  readonly encryption?: { readonly hasBucketKey: boolean };
+  readonly encryption?: {
+    readonly hasBucketKey: boolean;
+    /** This is only shown to clients, because every bucket refuses customer-provided keys. */
+    readonly blockedType?: string;
+  };
   readonly tags?: readonly (readonly [name: string, value: string])[];
   /** Gateways also find a version by the ID that it had at the service from which it was imported. */
   readonly hasImportedIds?: boolean;
@@ -248,7 +252,7 @@ const Stored = v.looseObject({
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),
   quotaCountsDeleted: maybe(v.literal(true)),
-  encryption: maybe(v.looseObject({ hasBucketKey: v.boolean() })),
+  encryption: maybe(v.looseObject({ hasBucketKey: v.boolean(), blockedType: Text })),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
   leftOut: maybe(v.picklist(["pending", "fetched"])),
   deletingSinceMs: maybe(v.number()),

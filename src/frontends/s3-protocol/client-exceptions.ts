@@ -10,8 +10,8 @@ const MINIO_JAVA_8 = /\bminio-java\/[1-8]\./;
 const UNREADABLE = {
   /** The checksums in CompleteMultipartUploadResult. */
   checksumsOfCompletedUpload: MINIO_JAVA_8,
-  /** BucketKeyEnabled in ServerSideEncryptionConfiguration. */
-  bucketKey: MINIO_JAVA_8,
+  /** BucketKeyEnabled and BlockedEncryptionTypes in ServerSideEncryptionConfiguration. */
+  encryptionOptions: MINIO_JAVA_8,
   /** The status 204 of PutBucketTagging. MinIO's libraries are written for its 200, but boto 2 and fog-aws accept only 204. */
   noContentAfterTagging: /^MinIO \(/i,
 } as const;

@@ -192,7 +192,13 @@ test("a bucket may block SSE-C, which neither turns its default encryption on no
   expect(await block(encrypted, "SSE-C")).toEqual([404, 404]);
   await encrypted.send("PUT", "/photos");
   expect(await block(encrypted, "SSE-C", byDefault)).toEqual([200, 200]);
+  const shown = async (headers = {}) => (await encrypted.send("GET", "/photos?encryption", "", headers)).text;
+  expect(await shown()).toContain("<BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType></BlockedEncryptionTypes>");
+  expect(await shown({ "user-agent": "minio-java/8.5.7" })).not.toContain("Blocked");
   expect(await block(encrypted, "NONE")).toEqual([200, 200]);
+  expect(await shown()).toMatch(/AES256.*>NONE</);
+  await encrypted.send("PUT", "/photos?encryption", xml("ServerSideEncryptionConfiguration", { Rule: byDefault }));
+  expect(await shown()).not.toContain("Blocked");
 });
 
 test("an expiration date is refused only if it is new, past and not at midnight", async () => {

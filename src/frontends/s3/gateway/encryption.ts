@@ -36,8 +36,12 @@ export async function getBucketEncryption({ buckets, request }: Call): Promise<S
   const { encryption } = await buckets.requireCurrent(request.bucket);
   if (encryption === undefined)
     throw new S3Error("ServerSideEncryptionConfigurationNotFoundError", "The bucket has no default encryption.");
-  const BucketKeyEnabled = canRead(request, "bucketKey") ? encryption.hasBucketKey : undefined;
-  const Rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }, BucketKeyEnabled };
+  const { hasBucketKey, blockedType } = encryption;
+  const options = { BucketKeyEnabled: hasBucketKey, BlockedEncryptionTypes: blockedType && { EncryptionType: blockedType } };
+  const Rule = {
+    ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 },
+    ...(canRead(request, "encryptionOptions") && options),
+  };
   return { body: xml("ServerSideEncryptionConfiguration", { Rule }) };
 }
 
@@ -45,12 +49,13 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   const rule = (await call.document()).first("Rule");
   const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
-  const encryption = { hasBucketKey: isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled")) };
-  // Every bucket refuses customer-provided keys, so there is nothing to store about them.
+  const hasBucketKey = isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled"));
   const blocked = rule?.first("BlockedEncryptionTypes");
   for (const { name, text } of blocked?.children ?? []) oneOf(name, text, ["SSE-C", "NONE"]);
+  const blockedType = blocked?.textOf("EncryptionType");
   if (blocked !== undefined && byDefault === undefined) {
     await buckets.require(request.bucket);
+    await buckets.change(request.bucket, ({ encryption }) => ({ encryption: encryption && { ...encryption, blockedType } }), by);
     return {};
   }
   const algorithm = byDefault?.textOf("SSEAlgorithm");
@@ -59,7 +64,7 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   if (byDefault?.textOf("KMSMasterKeyID")) throw refused("KMSMasterKeyID", KMS_HINT);
   await buckets.require(request.bucket);
   await requireEncryption(call);
-  await buckets.change(request.bucket, () => ({ encryption }), by);
+  await buckets.change(request.bucket, () => ({ encryption: { hasBucketKey, blockedType } }), by);
   return {};
 }
 
