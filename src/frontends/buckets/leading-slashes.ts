@@ -2,10 +2,11 @@
  * The bucket setting `dropsLeadingSlashes`. MinIO stores the key `/a/b` as `a/b` and serves it under both names, while Amazon S3
  * has two objects. Gateways apply the setting in s3/gateway/resolve-keys.ts.
  */
+import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import { requireRole, WRITERS } from "../../core/access/table.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
-import { markerOf } from "../../core/base/register-name.ts";
+import { markerOf, policyName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { hasFeature, levelFor } from "../../core/cluster/levels/features.ts";
@@ -16,6 +17,10 @@ import { isViewName } from "./view-name.ts";
 
 const WHAT = "a bucket can drop leading slashes";
 const KEYS_SHOWN_MAX = 20;
+
+const Resources = v.optional(v.union([v.string(), v.array(v.string())]), []);
+const StatementResources = v.object({ Resource: Resources, NotResource: Resources });
+const PolicyResources = v.object({ Statement: v.union([v.array(StatementResources), StatementResources]) });
 
 export const LEVEL_NOTICE =
   `a bucket that drops the leading slashes of keys, as MinIO does, raises the store level to ${levelFor("leadingSlashes")}, ` +
@@ -29,9 +34,10 @@ export function withoutLeadingSlashes(key: string): string {
   return key.startsWith("/") ? key.replace(/\/+/g, "/").slice(1) || key : key;
 }
 
-/** @throws QdfsError WRONG_STATE: a server is too old, or some keys begin with a slash; BucketError ServiceUnavailable */
+/** @throws QdfsError WRONG_STATE: a server is too old, or keys or the policy rely on slashes; BucketError ServiceUnavailable */
 export async function requireMayDropSlashes(client: Client, bucket: string): Promise<void> {
   requireMembersKnow(await client.refreshMap(), "leadingSlashes", WHAT);
+  await requirePolicyStillApplies(client, bucket);
   const marker = markerOf(`/${bucket}`);
   const { entries, more, incomplete } = await client.names(`${marker}/`, { limit: KEYS_SHOWN_MAX });
   const keys = entries.map(({ name }) => name.slice(marker.length)).filter((key) => withoutLeadingSlashes(key) !== key);
@@ -41,6 +47,30 @@ export async function requireMayDropSlashes(client: Client, bucket: string): Pro
     keys,
     hint: "With an S3 client, delete these objects or move them to keys without the slash. If both keys exist, compare them first",
   });
+}
+
+/** A resource such as `BUCKET//private/*` would no longer match the requests for which it was written, so a Deny would end. */
+async function requirePolicyStillApplies(client: Client, bucket: string): Promise<void> {
+  if (!hasFeature(client.map, "bucketPolicies")) return;
+  const stored = await client.read(policyName(`/${bucket}`)).catch((error: unknown) => {
+    if (codeOf(error) !== "NOT_FOUND") throw error;
+  });
+  if (stored === undefined) return;
+  const { Statement } = v.parse(PolicyResources, JSON.parse(new TextDecoder().decode(stored.bytes)));
+  for (const { Resource, NotResource } of [Statement].flat()) {
+    const resources = [Resource, NotResource].flat();
+    const lost = resources.find((resource) => !resources.includes(shortenedResource(resource)));
+    if (lost === undefined) continue;
+    const message = `the bucket ${bucket} cannot drop leading slashes while its policy relies on ${JSON.stringify(lost)}`;
+    throw new QdfsError("WRONG_STATE", message, {
+      hint: `First add ${JSON.stringify(shortenedResource(lost))} to that statement`,
+    });
+  }
+}
+
+function shortenedResource(resource: string): string {
+  const keyAt = resource.indexOf("/") + 1;
+  return resource.slice(0, keyAt) + withoutLeadingSlashes(resource.slice(keyAt));
 }
 
 /** Raises the store level if necessary, and says so. @throws QdfsError WRONG_STATE: a server is too old */

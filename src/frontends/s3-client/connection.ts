@@ -123,6 +123,7 @@ export class Connection {
   isMinio = false;
   /** Whether an answer has come from AWS, Ceph or qdfs, in which a public ACL takes effect. */
   honorsAcls = false;
+  isQdfs = false;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -165,7 +166,8 @@ export class Connection {
     this.#hasAnswered = true;
     const { statusCode: status = 0, headers } = answer;
     this.isMinio ||= /^(minio|silo\b)/i.test(String(headers.server));
-    this.honorsAcls ||= /^(AmazonS3|Ceph Object Gateway)/.test(String(headers.server)) || "x-qdfs-guarantee" in headers;
+    this.isQdfs ||= "x-qdfs-guarantee" in headers;
+    this.honorsAcls ||= /^(AmazonS3|Ceph Object Gateway)/.test(String(headers.server)) || this.isQdfs;
     if (status === 200 || (status === 206 && range !== undefined)) return answer;
     throw refusalOf(status, headers, await this.#documentIn(answer), isForeignRefusal(answer) ? what + route.note : what);
   }

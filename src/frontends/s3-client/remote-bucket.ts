@@ -6,6 +6,7 @@ import { uriEncoded } from "../../core/base/uri.ts";
 import { taggingIn } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { headerText } from "../s3-protocol/request.ts";
+import { EXACT_KEY } from "../s3-protocol/target.ts";
 import { Connection, type ConnectionOptions, refusalIn, TransientError, wrongAnswer } from "./connection.ts";
 import {
   brokenListing,
@@ -122,9 +123,17 @@ export class RemoteBucket implements SourceBucket {
 
   /** Whether there is an object of this key, whatever a listing has said. */
   async has(key: string): Promise<boolean> {
+    if (!(await this.#answersFor(key))) return false;
+    // A bucket that drops leading slashes may have answered with another object.
+    const mayBeOther = this.#connection.isQdfs && key.startsWith("/");
+    return !mayBeOther || (await this.#answersFor(key, `${EXACT_KEY}=true`));
+  }
+
+  async #answersFor(key: string, query = ""): Promise<boolean> {
+    const path = this.#pathOf(key, query);
     try {
       // Unlike a HEAD, a GET tells a missing object from a missing bucket.
-      const answer = await this.#connection.retrying(() => this.#get({ key }, "bytes=0-0"));
+      const answer = await this.#connection.retrying(() => this.#connection.get(path, this.#nameOf(key), "bytes=0-0"));
       answer.destroy();
       return true;
     } catch (error) {

@@ -4,6 +4,9 @@ import { PATH_BYTES_MAX } from "../../core/limits.ts";
 import { type S3Request, uriDecoded } from "./request.ts";
 import { invalidValue, S3Error } from "./s3-error.ts";
 
+/** With this parameter, a GET of qdfs uses its key as it is, even if the bucket drops leading slashes. */
+export const EXACT_KEY = "qdfs-exact-key";
+
 /** What a request is about: an object, or one of its versions. */
 export interface Target {
   readonly bucket: string;

@@ -1,11 +1,16 @@
 /** Buckets that resolve keys with leading slashes as MinIO does. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { newToken } from "../../../src/cli/locations/new-token.ts";
+import { connect } from "../../../src/client/connect.ts";
 import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
 import { createForMinio, LEVEL_NOTICE } from "../../../src/frontends/buckets/leading-slashes.ts";
 import { RemoteSource } from "../../../src/frontends/s3/mirror/source.ts";
+import { RemoteBucket } from "../../../src/frontends/s3-client/remote-bucket.ts";
+import { signV2 } from "../../../src/frontends/s3-protocol/signature-v2.ts";
+import { SharedConsole } from "../console/shared-console.ts";
 import { ServedS3 } from "./served.ts";
 
 let s3: ServedS3;
@@ -103,6 +108,82 @@ test("policies see the key without its slashes", async () => {
   expect(await attempts("/open/a")).toEqual(["open/a", 200, 200, undefined]);
   expect(await attempts("/private/a")).toEqual([403, 403, 403, "AccessDenied"]);
   expect([await keysIn("guarded"), await read("/guarded/copy")]).toEqual([["copy", "private/a"], "form"]);
+});
+
+test("a signature and a form's condition apply to the key as it was sent", async () => {
+  const { endpoint, accessKey: AWSAccessKeyId, secretKey } = s3.gateway;
+  const conditions = [{ bucket: "moved" }, ["starts-with", "$key", "/inbox/"]];
+  const policy = btoa(JSON.stringify({ expiration: "2200-01-01T00:00:00Z", conditions }));
+  const post = async (key: string) => {
+    const body = new FormData();
+    const fields = { key, AWSAccessKeyId, policy, signature: signV2(secretKey, policy), file: new Blob(["form"]) };
+    for (const [name, value] of Object.entries(fields)) body.set(name, value);
+    return (await fetch(`${endpoint}/moved`, { method: "POST", body })).status;
+  };
+  expect(await Promise.all(["/inbox//a", "/inbox/../b", "//inbox/c", "/other"].map(post))).toEqual([204, 204, 403, 403]);
+  expect((await keysIn("moved")).filter((key) => key.includes("inbox"))).toEqual(["inbox/../b", "inbox/a"]);
+  const Signature = signV2(secretKey, "GET\n\n\n9999999999\n/moved//inbox/a");
+  const query = new URLSearchParams({ AWSAccessKeyId, Expires: "9999999999", Signature });
+  const get = async (key: string) => (await fetch(`${endpoint}/moved/${key}?${query}`)).status;
+  expect(await Promise.all(["/inbox/a", "inbox/a", "//inbox/a"].map(get))).toEqual([200, 403, 403]);
+});
+
+test("invalid input does not show a stranger which buckets exist", async () => {
+  for (const rest of ["/a?versionId=wrong", "/a?uploadId=wrong", `/${"a".repeat(5_000)}`, "/a%00"]) {
+    const statusIn = async (bucket: string) => (await s3.as(undefined).send("GET", `/${bucket}/${rest}`)).status;
+    expect(await statusIn("moved"), rest.slice(0, 20)).toBe(await statusIn("missing"));
+  }
+  expect((await s3.send("DELETE", "/moved//a?versionId=wrong")).status).toBe(400);
+});
+
+test("the setting is refused while it would end a Deny of the bucket's policy", async () => {
+  await s3.send("PUT", "/denying");
+  const checkWith = async (...keys: string[]) => {
+    const Resource = keys.map((key) => `arn:aws:s3:::denying/${key}`);
+    const Statement = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource };
+    await s3.send("PUT", "/denying?policy", JSON.stringify({ Statement }).replaceAll("/", "\\/"));
+    await checkOptions(s3.client, "denying", await buckets.requireCurrent("denying"), parseOptions({ leadingSlashes: "drop" }));
+  };
+  expect(await checkWith("/private/*").catch(String)).toContain('"arn:aws:s3:::denying//private/*"');
+  await checkWith("/private/*", "private/*", "a//b");
+});
+
+test("an upload that began before the setting can be continued and aborted", async () => {
+  await s3.send("PUT", "/uploading");
+  const id = (await s3.send("POST", "/uploading//a?uploads")).xml?.textOf("UploadId");
+  await applyOptions(buckets, "uploading", parseOptions({ leadingSlashes: "drop" }), "");
+  expect((await s3.send("PUT", `/uploading//a?partNumber=1&uploadId=${id}`, "part")).status).toBe(200);
+  await s3.send("DELETE", `/uploading//a?uploadId=${id}`);
+  expect(await read("/uploading?uploads")).not.toContain(id);
+});
+
+test("a mirror or an import does not take an object for its deleted namesake with a slash", async () => {
+  await fromMinio("renamed");
+  for (const key of ["a", "/kept"]) await s3.client.put(`/renamed/${key}`, Buffer.from(key));
+  await s3.send("PUT", "/renamed/empty");
+  const endpoint = new URL(s3.gateway.endpoint);
+  const remote = new RemoteBucket({ ...s3.gateway, endpoint, bucket: "renamed", runtime: realRuntime("quiet") });
+  await Array.fromAsync(remote.list("", false));
+  expect(await Promise.all(["/a", "/empty", "a", "/kept"].map((key) => remote.has(key)))).toEqual([false, false, true, true]);
+});
+
+test("a token that may not create the bucket does not raise the store level", async () => {
+  await using secure = await SharedConsole.start("secure");
+  for (const [name, role, prefix, mayCreate] of [
+    ["reads", "reader", "/new", false],
+    ["edits", "editor", "/new", false],
+    ["elsewhere", "writer", "/other", false],
+    ["inside", "writer", "/new/folder", false],
+    ["writes", "writer", "/new", true],
+  ]) {
+    const { token } = await newToken(secure.s3.client, [secure.address], { name, role, prefixes: [prefix], untilMs: 0 });
+    const client = await connect({ addresses: [token], cacheDir: null });
+    const parts = { client, buckets: new Buckets(client, realRuntime("quiet")), by: "" };
+    const refusal = await createForMinio(parts, "new", () => {}).catch(({ code }) => code);
+    await client.close();
+    expect(refusal, name).toBe(mayCreate ? undefined : "ACCESS_DENIED");
+    expect((await secure.s3.client.refreshMap()).storeLevel === 5, name).toBe(mayCreate);
+  }
 });
 
 test("an object that another writer has stored with its slash is not confused with its namesake", async () => {

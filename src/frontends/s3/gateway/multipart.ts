@@ -44,10 +44,11 @@ import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
 export const ALGORITHM = "x-amz-checksum-algorithm";
 /** Header prefix for storing the preconditions of CreateMultipartUpload, which are checked when the upload completes. */
 export const CONDITION = "x-qdfs-upload-";
+export const UPLOAD_ID = /^[0-9a-f]{16}$/;
 
 export function uploadId(call: Call): string {
   const id = call.request.query.get("uploadId") ?? "";
-  if (!/^[0-9a-f]{16}$/.test(id)) throw noSuchUpload(id);
+  if (!UPLOAD_ID.test(id)) throw noSuchUpload(id);
   return id;
 }
 
