@@ -102,9 +102,10 @@ async function copyAll(
   const weightOf = (pair: Pair): number =>
     weigh(pair) * pair.versions.length <= SMALL_BYTES_MAX ? 0 : Math.max(weigh(pair), BOUNDS.weight / inFlight);
   await inParallel(pairs, bounds, weightOf, async (pair) => {
-    await settings.prepareTarget();
+    await settings.prepareTarget(pair.path);
     await report.attempt(pair.path, () => copyObject(job, pair));
   });
+  for (const marker of settings.bucketMarkers()) unlisted?.delete(marker);
   if (hasVersions && !remote.isListingExact && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
   if (unlisted !== undefined && unlisted.size > 0) await deleteUnlisted(job, unlisted);
   await settings.finish();

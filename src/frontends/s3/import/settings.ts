@@ -167,7 +167,7 @@ export class SettingsImport {
   readonly #parts: SettingsImportParts;
   readonly #buckets: Buckets;
   #versioning: string | undefined;
-  #prepared: Promise<void> | undefined;
+  readonly #prepared = new Map<string, Promise<void>>();
   /** True if `begin` has found the target bucket without any version. It looks only if times are kept. */
   wasEmpty = false;
 
@@ -232,22 +232,29 @@ export class SettingsImport {
   }
 
   /**
-   * Runs once, after the source has answered a listing and before an object is stored. An interrupted import could not do this
-   * later, because it cannot tell the bucket that it has created from one that is in use.
+   * Prepares the bucket of `path` once, after the source has answered a listing and before an object is stored there. An
+   * interrupted import could not do this later, because it cannot tell the bucket that it has created from one that is in use.
+   * An import into the root directory fills a bucket for each top-level folder of the source.
    */
-  prepareTarget(): Promise<void> {
-    this.#prepared ??= this.#prepareTarget();
-    return this.#prepared;
+  async prepareTarget(path: string): Promise<void> {
+    const [, bucket = ""] = /^\/([^/]+)\//.exec(path) ?? [];
+    if (!this.#prepared.has(bucket)) this.#prepared.set(bucket, this.#prepareBucket(bucket));
+    await this.#prepared.get(bucket);
   }
 
-  async #prepareTarget(): Promise<void> {
-    const { remote, directory, dryRun, by, onWarning } = this.#parts;
-    const [, bucket = ""] = directory.split("/");
+  /** The markers of the buckets that hold the source's objects. They must stay, although the source does not list them. */
+  bucketMarkers(): readonly string[] {
+    return [...this.#prepared.keys()].map((bucket) => markerOf(`/${bucket}`));
+  }
+
+  async #prepareBucket(bucket: string): Promise<void> {
+    const { remote, dryRun, by, onWarning } = this.#parts;
     if (dryRun || remote.honorsAcls || !isBucketName(bucket)) return;
     const isMinioBucket = remote.isMinio && this.#isWholeBucket();
     if (!isMinioBucket && !(await this.#isUnused(bucket))) return;
     try {
-      await keepUploadsPrivate(this.#buckets, await this.#bucket(), by, onWarning);
+      await this.#buckets.makeDirectory(bucket, by);
+      await keepUploadsPrivate(this.#buckets, bucket, by, onWarning);
     } catch (error) {
       // An editor may import objects, but may not change settings.
       if (isMinioBucket || codeOf(error) !== "ACCESS_DENIED") throw error;
@@ -280,7 +287,7 @@ export class SettingsImport {
         // The token may be confined to the target folder.
         if (codeOf(error) !== "ACCESS_DENIED" || !directory.includes("/", 1)) throw error;
       });
-    await this.prepareTarget();
+    await this.prepareTarget(markerOf(directory));
     if (keep.tags) await this.#store("tagging", () => this.#copyTags());
     if (keep.quota) await this.#store("quota", () => this.#copyQuota());
     if (keep.policy) await this.#store("policy", () => this.#copyPolicy());

@@ -23,21 +23,22 @@ beforeAll(async () => {
 });
 afterAll(() => s3[Symbol.asyncDispose]());
 
-const sourceAt = (endpoint = s3.gateway.endpoint) =>
-  new RemoteBucket({ ...s3.gateway, endpoint: new URL(endpoint), bucket: "old", runtime });
-const unknownSource = () => Object.defineProperty(sourceAt(), "honorsAcls", { value: false });
+const sourceAt = (endpoint = s3.gateway.endpoint, bucket = "old") =>
+  new RemoteBucket({ ...s3.gateway, endpoint: new URL(endpoint), bucket, runtime });
+const unknownSource = (bucket?: string) => Object.defineProperty(sourceAt(undefined, bucket), "honorsAcls", { value: false });
 const settingsOf = (bucket: string) => new Buckets(s3.client, runtime).readSettings(bucket);
 const ignoresAcls = async (bucket: string) => (await settingsOf(bucket))?.publicAccessBlock?.ignorePublicAcls === true;
 
 /** Returns the notices. */
 async function importInto(
   directory: string,
-  { client = s3.client, remote = unknownSource(), dryRun = false, onCopied = () => {} } = {},
+  { client = s3.client, remote = unknownSource(), dryRun = false, deletes = false, onCopied = () => {} } = {},
 ) {
   const notices: string[] = [];
+  const run = (_, work) => work();
   const output = { row() {}, notice: (text) => notices.push(text) };
-  const context = { output, report: { failed: 0, attempt: (_, work) => work() }, progress: { advance() {} }, by: "", onCopied };
-  await copyBucket(client, { remote, bucket: "old", prefix: "", runtime, directory, dryRun }, context);
+  const context = { output, report: { failed: 0, attempt: run, guard: run }, progress: { advance() {} }, by: "", onCopied };
+  await copyBucket(client, { remote, bucket: "old", prefix: "", runtime, directory, dryRun, deletes }, context);
   return notices;
 }
 
@@ -76,6 +77,14 @@ test("an empty target, a new bucket around the target, and the target of an inte
   expect(await Promise.all(["empty", "around", "halfway"].map(ignoresAcls))).toEqual([true, true, true]);
 });
 
+test("an import into the root directory protects each bucket that it creates, and no other", async () => {
+  const keys = ["first/a", "first/b", "second/", "busy/a", "plain", "Not a bucket/a", "twin/a"];
+  for (const path of ["/folders", "/busy", "/busy/own", ...keys.map((key) => `/folders/${key}`)]) await s3.send("PUT", path);
+  await s3.client.put("/twin", Buffer.from("a file"));
+  expect(await importInto("/", { remote: unknownSource("folders") })).toHaveLength(3);
+  expect(await Promise.all(["first", "second", "busy", "plain"].map(ignoresAcls))).toEqual([true, true, false, false]);
+});
+
 test("a bucket from qdfs, one that is in use, and one that has chosen still honor public ACLs", async () => {
   expect(await importInto("/used", { remote: sourceAt() })).toEqual([]);
   expect(await importInto("/used")).toEqual([]);
@@ -106,4 +115,14 @@ test("a token that may not change the bucket's settings can still import", async
     expect(await importInto(path, { client }).finally(() => client.close())).toEqual(notices);
     expect(await secure.s3.client.versions(`${path}/a`)).toHaveLength(1);
   }
+});
+
+// This test comes last, because it deletes the objects of the others.
+test("--delete keeps the buckets that an import into the root directory has created", async () => {
+  await using other = await ServedS3.start();
+  for (const path of ["/old", "/old/created/a"]) await other.send("PUT", path);
+  const source = new RemoteBucket({ ...other.gateway, endpoint: new URL(other.gateway.endpoint), bucket: "old", runtime });
+  const remote = Object.defineProperty(source, "honorsAcls", { value: false });
+  for (const deletes of [false, true]) await importInto("/", { remote, deletes });
+  expect((await s3.client.names("/created/")).entries.map(({ name }) => name)).toEqual(["/created/", "/created/a"]);
 });
