@@ -24,6 +24,8 @@ export interface S3Request {
   readonly atMs?: number;
   /** The same for the source of a copy. */
   readonly sourceAtMs?: number;
+  /** Set by the gateway if it has dropped the leading slashes of the parameter `prefix`: the prefix as the client has sent it. */
+  readonly sentPrefix?: string;
 }
 
 /**

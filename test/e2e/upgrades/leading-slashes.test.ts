@@ -62,4 +62,6 @@ test.if(LONG)("a backup carries the setting, and 0.6.0 refuses to restore it", a
   expect(await restored.rows(["bucket", "ls"])).toEqual([]);
   expect(await run(restored, restore)).toMatchObject({ exit: 0, stderr: expect.stringContaining("store level to 5") });
   expect(await restored.rows(["bucket", "ls"])).toMatchObject([{ name: "app", leadingSlashes: "drop" }]);
+  expect(await run(restored, [...restore, "/app", "--into", "/copy"])).toMatchObject({ exit: 0 });
+  expect((await restored.rows(["bucket", "ls"]))[1]).toMatchObject({ name: "copy", leadingSlashes: "drop" });
 });

@@ -49,6 +49,7 @@ import { recordDocument, recordExchange } from "./record-exchange.ts";
 import { RefusalLog } from "./refusal-log.ts";
 import { mayHaveLeadingSlash, resolveKey, resolveKeys } from "./resolve-keys.ts";
 import type { Siblings } from "./siblings.ts";
+import { resolveUploadPrefix } from "./upload-prefix.ts";
 import { headersOfView, mayNameView, Views } from "./views.ts";
 
 export interface GatewayParts {
@@ -489,6 +490,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const named = { request: acceptedRequest(received.request, operation), operation };
   let request = mayNameView(named) ? await views.resolve(named, received.record) : named.request;
   if (mayHaveLeadingSlash(named)) request = await resolveKeys(owners, { request, operation }, received.record);
+  if (name === "ListMultipartUploads") request = await resolveUploadPrefix(owners, request);
   const spacedKey = sourceKeyWithSpaces(named);
   if (spacedKey !== undefined)
     request = await chooseCopySource(owners, { ...arrival, request, operation, signer, nowMs }, spacedKey, received.record);

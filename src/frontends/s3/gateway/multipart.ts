@@ -40,6 +40,7 @@ import { abortHeaders } from "./expiration.ts";
 import { commonPrefixOf, encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
+import { spelledAsSent } from "./upload-prefix.ts";
 
 export const ALGORITHM = "x-amz-checksum-algorithm";
 /** Header prefix for storing the preconditions of CreateMultipartUpload, which are checked when the upload completes. */
@@ -263,6 +264,7 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
   const { query, bucket } = call.request;
   await call.buckets.require(bucket);
   const encoded = encoder(call);
+  const shown = (key: string): string => encoded(spelledAsSent(call.request, key));
   const limit = limitIn(call, "max-uploads");
   const [keyMarker, idMarker] = [query.get("key-marker") ?? "", query.get("upload-id-marker") ?? ""];
   const delimiter = query.get("delimiter");
@@ -274,10 +276,10 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
   return {
     body: xml("ListMultipartUploadsResult", {
       Bucket: bucket,
-      KeyMarker: encoded(keyMarker),
+      KeyMarker: shown(keyMarker),
       UploadIdMarker: idMarker,
-      ...(last && { NextKeyMarker: encoded(last.key), NextUploadIdMarker: last.upload?.id ?? "" }),
-      Prefix: encoded(query.get("prefix") ?? ""),
+      ...(last && { NextKeyMarker: shown(last.key), NextUploadIdMarker: last.upload?.id ?? "" }),
+      Prefix: shown(query.get("prefix") ?? ""),
       Delimiter: delimiter && encoded(delimiter),
       MaxUploads: limit,
       EncodingType: query.get("encoding-type"),
@@ -285,7 +287,7 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
       Upload: page.map(
         ({ key, upload }) =>
           upload && {
-            Key: encoded(key),
+            Key: shown(key),
             UploadId: upload.id,
             Initiator: OWNER,
             Owner: OWNER,
@@ -293,7 +295,7 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
             Initiated: new Date(upload.beganAtMs).toISOString(),
           },
       ),
-      CommonPrefixes: page.filter(({ upload }) => upload === undefined).map(({ key }) => ({ Prefix: encoded(key) })),
+      CommonPrefixes: page.filter(({ upload }) => upload === undefined).map(({ key }) => ({ Prefix: shown(key) })),
     }),
   };
 }

@@ -66,6 +66,13 @@ test("a plus sign in the source of a copy can stand for a space in a view, too",
   expect((await must("GET", "/plain/spaced")).text).toBe("spaced");
 });
 
+test("a view drops leading slashes if its bucket does", async () => {
+  expect((await send("GET", `${view}//changed`)).code).toBe("NoSuchKey");
+  await using _ = await withSettings({ dropsLeadingSlashes: true });
+  await must("PUT", "/plain/slashed", copyOf(`${view}//gone/a`));
+  for (const path of [`${view}//changed`, "/plain/slashed"]) expect((await must("GET", path)).text).toBe("old");
+});
+
 test("a view has the listing, bytes, metadata and tags of its time", async () => {
   expect((await must("GET", view)).text).toBe(listedThen.replace("photos", view.slice(1)));
   for (const query of [{}, { "list-type": "2" }, { versions: "" }]) {
