@@ -92,3 +92,18 @@ test("a presigned put may repeat the parameters of its URL as headers, but may n
   expect(await statusOf("PUT", link, { "x-amz-acl": "private", "x-amz-tagging": "a=b" })).toBe(200);
   expect((await s3.send("GET", "/site/tagged?tagging")).text).toContain("<Key>a</Key><Value>b</Value>");
 });
+
+test("a parameter that is repeated after signing cannot replace the signed value", async () => {
+  const link = presigned("GET", "/site/private?response-content-type=image%2Fpng");
+  const other = "response-content-type=text%2Fhtml";
+  for (const changed of [`${link}&${other}`, link.replace("?", `?${other}&`)])
+    expect((await fetch(s3.gateway.endpoint + changed)).headers.get("content-type")).not.toContain("html");
+});
+
+test("an empty encryption header does not satisfy a policy that requires encryption", async () => {
+  const Condition = { Null: { "s3:x-amz-server-side-encryption": "true" } };
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:PutObject", Resource: "arn:aws:s3:::sealed/*", Condition };
+  await s3.send("PUT", "/sealed");
+  await s3.send("PUT", "/sealed?policy", JSON.stringify({ Statement }));
+  expect((await s3.send("PUT", "/sealed/a", "a", { "x-amz-server-side-encryption": "" })).status).toBe(400);
+});
