@@ -38,6 +38,9 @@ export class UnownedDataSweep {
    * them (P5). A rebalancing issues a map every few seconds, and without this set each of them would cost a scan of all files.
    */
   readonly #withoutFiles = new Set<number>();
+  /** For each partition of which this node is not a replica, the time from which its data may be dropped. */
+  readonly #dueMs = new Map<number, number>();
+  #isScheduled = false;
 
   constructor(parts: UnownedDataSweepParts) {
     this.#parts = parts;
@@ -95,12 +98,30 @@ export class UnownedDataSweep {
 
   /** Schedules a sweep. Call this at the start, and after every adoption of a map. */
   later(): void {
-    this.#worker.schedule(LEFT_PARTITION_MS);
+    const { maps, runtime } = this.#parts;
+    const dueMs = runtime.clock.monotonicMs() + LEFT_PARTITION_MS;
+    for (const partition of maps.map.partitions.keys()) {
+      if (maps.numberOfPartition(partition) !== undefined) this.#dueMs.delete(partition);
+      else if (!this.#dueMs.has(partition)) this.#dueMs.set(partition, dueMs);
+    }
+    // Each map postpones the sweep, so that a rebalancing costs only one scan. A full disk cannot wait until that has ended.
+    const isFull = maps.map.nodes.some(({ number, full }) => number === maps.self && full);
+    if (!isFull || !this.#isScheduled) this.#schedule(LEFT_PARTITION_MS);
+  }
+
+  #schedule(delayMs: number): void {
+    this.#isScheduled = true;
+    this.#worker.schedule(delayMs);
   }
 
   async #sweep(): Promise<void> {
     const { maps, replica, chunks, runtime } = this.#parts;
-    const left = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
+    const nowMs = runtime.clock.monotonicMs();
+    const lastDueMs = Math.max(...this.#dueMs.values());
+    this.#isScheduled = false;
+    if (lastDueMs > nowMs) this.#schedule(Math.ceil(lastDueMs - nowMs));
+    const left = (partition: number): boolean =>
+      maps.numberOfPartition(partition) === undefined && (this.#dueMs.get(partition) ?? Number.POSITIVE_INFINITY) <= nowMs;
     if (![...maps.map.partitions.keys()].some(left)) return;
     try {
       const held = { paths: await this.#filesIn(maps.map, left), chunks: await this.#chunksIn(maps.map, left) };
