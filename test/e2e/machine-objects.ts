@@ -35,6 +35,16 @@ export class StoredObjects {
     for (const sizeBytes of SIZES) expect(await this.#put(machine, sizeBytes)).toBe(200);
   }
 
+  /** Stores up to `count` objects. Returns false as soon as one is refused for lack of space. */
+  async putIfRoom(machine: TestMachine, count: number, sizeBytes: number): Promise<boolean> {
+    for (let stored = 0; stored < count; stored += 1) {
+      const status = await this.#put(machine, sizeBytes);
+      if (status === 507) return false;
+      expect(status).toBe(200);
+    }
+    return true;
+  }
+
   /**
    * Writes through these machines in turn until it is stopped. A put may find its server down or starting, but any other failure
    * rejects `stop`, which returns the number of acknowledged puts.

@@ -27,6 +27,7 @@ import { AUDIT_DEFAULTS } from "../../../core/limits.ts";
 import type { AuditFiles, Runtime } from "../../../core/ports.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
+import { withReserve } from "./reserve.ts";
 import type { SealingKey } from "./sealing-key.ts";
 
 const LINE_BREAK = 10;
@@ -93,7 +94,7 @@ export class DiskAuditFiles implements AuditFiles {
   static open(dataDir: string, sizeBytesMax: number, key?: SealingKey): DiskAuditFiles {
     const directory = join(dataDir, "audit");
     try {
-      return new DiskAuditFiles(directory, sizeBytesMax, key);
+      return withReserve(dataDir, () => new DiskAuditFiles(directory, sizeBytesMax, key));
     } catch (error) {
       throw fileFailure(error, directory);
     }

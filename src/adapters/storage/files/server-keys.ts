@@ -12,6 +12,7 @@ import type { ServerKeys } from "../../../core/access/keys.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { systemCode } from "./file-failure.ts";
+import { withReserve } from "./reserve.ts";
 import type { SealingKey } from "./sealing-key.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
@@ -66,7 +67,7 @@ function read({ path, key }: SecretsDir, name: string, sealedAs = name): string 
 }
 
 function write({ path, key }: SecretsDir, name: string, text: string): void {
-  replaceSmallFile(path, name, key?.seal(name, Buffer.from(text)) ?? text, 0o600);
+  withReserve(path, () => replaceSmallFile(path, name, key?.seal(name, Buffer.from(text)) ?? text, 0o600));
 }
 
 const StoredKeys = v.object({

@@ -16,13 +16,14 @@ import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { addedNodeNotices } from "../../../core/doctor/added-nodes.ts";
 import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
 import type { WaitingLog } from "../waiting-log.ts";
+import { formatAddedDisks } from "./added-disks.ts";
 import { isMember } from "./directories.ts";
 import { dataNodeAddress, incompleteMachines, isSlotAddress, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
 import { hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
 import { parseToken, predecessorAccounts, renameAccounts } from "./machine-accounts.ts";
-import { copiesFor } from "./machine-list.ts";
+import { copiesFor, countDisks } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineServers } from "./machine-servers.ts";
 import { type MachineState, placesOf } from "./machine-state.ts";
@@ -111,6 +112,21 @@ export class ClusterTasks {
     this.#reported = map;
   }
 
+  /** `map` is the first one of this start, so this machine's new directories have not joined yet. */
+  #reportAddedDisks({ nodes, policy }: ClusterMap): void {
+    const { list, quorum, say } = this.#options;
+    const { record, directories } = this.#member.state;
+    const count = countDisks(list) - nodes.length;
+    if (record.isFounding || count <= 0) return;
+    const dataNodes = directories.flatMap((directory) => directory.dataNodes);
+    const wanted = Math.max(policy.n, parseQuorumSpec(quorum).n);
+    const isGrowing = record.copies < copiesFor(list);
+    // A new machine cannot tell whether the others are about to add copies.
+    const isUnknown = !dataNodes.some(isMember) && wanted > policy.n;
+    if (!isGrowing && (isUnknown || dataNodes.every(isMember))) return;
+    say(formatAddedDisks({ count, copiesBefore: policy.n, copiesAfter: isGrowing ? wanted : policy.n, machines: list.length }));
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#client?.close();
@@ -138,6 +154,7 @@ export class ClusterTasks {
     const { state, servers } = this.#member;
     const { list, own, port } = this.#options;
     const map = await leaderMap(client);
+    if (this.#reported === undefined) this.#reportAddedDisks(map);
     this.#reportAddedNodes(map);
     const [places, taken] = [placesOf(state.directories), slotsInMap(map, { name: own.name, port })];
     const slots = Object.entries(state.record.slots).filter(([place, slot]) => places.includes(place) || taken.includes(slot));
@@ -149,8 +166,9 @@ export class ClusterTasks {
     const incomplete = incompleteMachines(map, list, port);
     const missing = state.record.isFounding && incomplete.length === 0 ? machinesWithoutVote(map, list, port) : incomplete;
     const isGrowing = state.record.copies < copiesFor(list);
-    const what = state.record.isFounding ? "S3 starts" : isGrowing ? "the cluster adds copies" : "--storage is applied";
-    const isWaiting = missing.length > 0 && (state.record.isFounding || isGrowing || this.#onComplete !== undefined);
+    const addsCopies = isGrowing && map.policy.n < parseQuorumSpec(this.#options.quorum).n;
+    const what = state.record.isFounding ? "S3 starts" : addsCopies ? "the cluster adds copies" : "--storage is applied";
+    const isWaiting = missing.length > 0 && (state.record.isFounding || addsCopies || this.#onComplete !== undefined);
     this.#log.note(
       "missing",
       isWaiting ? `${what} when all servers have joined. Waiting for those of ${andList(missing)}` : undefined,

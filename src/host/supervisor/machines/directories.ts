@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { keyOf } from "../../../adapters/storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../../adapters/storage/files/identity.ts";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
+import { withReserve } from "../../../adapters/storage/files/reserve.ts";
 import { SqliteMapStore } from "../../../adapters/storage/supernode/map-store.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
@@ -97,7 +98,8 @@ export function visitDirectory({ path, keyFiles, record, evenIfEmpty }: Director
   if (record === undefined || unlessForeign(directory, record).failure !== undefined) return directory;
   if (!evenIfEmpty && !hasData(directory) && directory.record === undefined) return directory;
   try {
-    writeMachineRecord(directory.root, record, keyFiles);
+    // On a full disk, the record gets its space from the reserve of a DataNode.
+    withReserve(directory.dataNodes[0]?.path ?? directory.root, () => writeMachineRecord(directory.root, record, keyFiles));
     return { ...directory, record };
   } catch (error) {
     return { ...directory, writeFailure: asFailure(asDataDirFailure(error, directory.root)) };

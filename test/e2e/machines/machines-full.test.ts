@@ -1,0 +1,134 @@
+/** Follows "A full server" in docs/operations/runbooks.md, on small file systems that are really full. */
+import { expect, test } from "bun:test";
+import { MIB } from "../../../src/core/limits.ts";
+import { block } from "../../install/shell.ts";
+import { until } from "../../support/harness.ts";
+import { BUCKET, StoredObjects, statusOf } from "../machine-objects.ts";
+import { type } from "../machine-runbooks.ts";
+import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+const FOR_ROOM = block("docs/operations/runbooks.md", "room-start").trim();
+const ONE_DISK = "qdfs server /data1";
+const TWO_DISKS = "qdfs server /data1 /data2";
+
+/** Starts a server that has some objects and a user. Its disks data1, data2 … have these sizes. */
+async function serverOn(network: TestNetwork, sizes: readonly string[], firstCommand = ONE_DISK) {
+  const [machine] = network.machines;
+  const objects = new StoredObjects();
+  const shell = (script: string) => machine.shell(`cd ${network.mount}; ${script}`);
+  const restart = async (command: string) => {
+    await machine.stop();
+    const args = command.replaceAll("/data", `${network.mount}/data`).split(" ").slice(2);
+    const server = machine.start([...args, "--bucket", BUCKET]);
+    await server.ready;
+    const hasReported = async () =>
+      (await machine.rows(["nodes"])).filter(({ usedBytes, freeBytes }) => usedBytes + freeBytes > 0).length;
+    await until(async () => (await hasReported()) === command.split("/data").length - 1, "all disks have joined");
+    return server;
+  };
+  const untilWritable = async () => {
+    await until(async () => (await statusOf(`${machine.s3}/minio/health/cluster`)) === 200, "no disk is full");
+  };
+  for (const [index, size] of sizes.entries()) await shell(`mount --mkdir -t tmpfs -o size=${size} disk data${index + 1}`);
+  expect((await restart(firstCommand)).log()).not.toContain("added disk");
+  await objects.putSome(machine);
+  await machine.ok(["user", "add", "alice"]);
+  return {
+    machine,
+    shell,
+    restart,
+    async fill() {
+      for (const sizeBytes of [MIB, 60_000]) expect(await objects.putIfRoom(machine, 1_000, sizeBytes)).toBe(false);
+    },
+    /** Waits until the first disk has dropped the data that has moved away. */
+    async untilMoved() {
+      const freeMib = async () => Number(await shell("df --output=avail -m data1 | tail -1"));
+      await until(async () => (await freeMib()) > 80 && (await machine.rows(["status"]))[0].rebalance === null, "data has moved");
+    },
+    /** Writes work before and after a restart with this command, and nothing is lost. */
+    async expectRoom(command: string, copies = 1) {
+      await untilWritable();
+      await objects.putSome(machine);
+      const server = await restart(command);
+      await untilWritable();
+      expect(await objects.putIfRoom(machine, 40, MIB / 4)).toBe(true);
+      await objects.compare(machine);
+      expect(await machine.ok(["user", "ls"])).toContain("alice");
+      expect((await machine.rows(["status"]))[0].quorum.n).toBe(copies);
+      expect(server.log()).not.toContain("added disk");
+    },
+  };
+}
+
+test.if(WITH_MACHINES)("a full server gets room from an enlarged file system, and from a larger disk", async () => {
+  await using network = await TestNetwork.create(1);
+  const server = await serverOn(network, ["120m", "1g"]);
+  await server.fill();
+  await server.shell("mount -o remount,size=160m data1");
+  await server.expectRoom(ONE_DISK);
+  await server.fill();
+  await server.machine.stop();
+  await type(server.machine, "larger-disk", { "/mnt/new": `${network.mount}/data2`, "/data1": `${network.mount}/data1` });
+  await server.shell("umount data1; mount --bind data2 data1");
+  await server.restart(ONE_DISK);
+  await server.expectRoom(ONE_DISK);
+});
+
+test.if(WITH_MACHINES)("a full server gets room from a second disk", async () => {
+  await using network = await TestNetwork.create(1);
+  const server = await serverOn(network, ["160m", "1g"]);
+  await server.fill();
+  const started = await server.restart(FOR_ROOM);
+  await type(server.machine, "room");
+  await started.says("the added disk is used for room: every file keeps 1 copy");
+  await server.untilMoved();
+  await server.expectRoom(FOR_ROOM);
+});
+
+// The second copy fills a disk of the same size, too.
+for (const size of ["1g", "180m"])
+  test.if(WITH_MACHINES)(
+    `a disk of ${size} that was added as a copy gives room after the commands that the start prints`,
+    async () => {
+      await using network = await TestNetwork.create(1);
+      const server = await serverOn(network, ["180m", size]);
+      await server.fill();
+      const started = await server.restart(TWO_DISKS);
+      await started.says("the added disk is used for copies, not for room");
+      for (const command of block("docs/operations/runbooks.md", "room").trim().split("\n"))
+        expect(started.log()).toContain(`\`${command}\``);
+      await until(async () => Number(await server.shell("du -sm data2 | cut -f1")) > 85, "most files have a second copy");
+      const command = size === "1g" ? TWO_DISKS : FOR_ROOM;
+      if (command === FOR_ROOM) await server.restart(command);
+      await type(server.machine, "room");
+      await server.untilMoved();
+      await server.expectRoom(command);
+    },
+  );
+
+test.if(WITH_MACHINES)("two full disks get room from a third one, and keep two copies", async () => {
+  await using network = await TestNetwork.create(1);
+  const server = await serverOn(network, ["180m", "180m", "1g"], TWO_DISKS);
+  await server.fill();
+  const command = FOR_ROOM.replace("/data2", "/data2 /data3").replace("n=1", "n=2");
+  const started = await server.restart(command);
+  await type(server.machine, "room", { "n=1": "n=2" });
+  await started.says("the added disk is used for room: every file keeps 2 copies");
+  expect(started.log()).not.toContain("adds copies");
+  await server.untilMoved();
+  await server.expectRoom(command, 2);
+});
+
+test.if(WITH_MACHINES)("a server leaves a disk that another program has filled to the last byte", async () => {
+  await using network = await TestNetwork.create(1);
+  const server = await serverOn(network, ["160m", "1g"]);
+  const takeAllSpace = () => server.shell("! cat /dev/zero >> data1/other-program");
+  await server.machine.stop();
+  await takeAllSpace();
+  await server.restart(FOR_ROOM);
+  for (const step of ["room", "leave-full-disk"]) {
+    await takeAllSpace();
+    await type(server.machine, step);
+  }
+  await server.expectRoom(FOR_ROOM.replace(" /data1", ""));
+});
