@@ -17,7 +17,7 @@ test("an unencrypted member prevents it, also while it is down or drained, but n
   cluster.node(3).reach = "unreachable";
   cluster.runtime.advance(60_000);
   cluster.restart();
-  expect(await refusal(demand(cluster))).toMatch(/^WRONG_STATE: .* dn-3 is not\. Start new DataNodes with --encrypt/);
+  expect(await refusal(demand(cluster))).toMatch(/^WRONG_STATE: .* dn-3 is not\. To encrypt an existing store/);
   const { map } = cluster.superNode;
   expect([map.encrypted ?? false, map.storeLevel ?? 0]).toEqual([false, 0]);
   const withThird = (standing) => ({

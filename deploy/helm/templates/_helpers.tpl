@@ -133,6 +133,7 @@ readinessProbe:
 {{/* The variables of every server. Bun would keep the former IP address of a pod for 30 s, on top of the cluster's DNS. */}}
 {{- define "qdfs.env" -}}
 - { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+- { name: QDFS_HELM_RELEASE, value: "{{ .Release.Namespace }}/{{ .Release.Name }}" }
 - { name: BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS, value: "1" }
 {{- end -}}
 

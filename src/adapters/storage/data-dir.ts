@@ -13,9 +13,11 @@
  *   node.db-open      exists while node.db is open. During that time node.db-wal is part of the database, with acknowledged data
  *   map.db, catalogue.db, events.db   of a SuperNode (map-store.ts, catalogue-store.ts, event-store.ts)
  */
+
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
@@ -72,11 +74,6 @@ const IF_TORN =
 const IF_DAMAGED: Readonly<Record<ServerRole, string>> = {
   datanode: "Only if other DataNodes have its data, use an empty directory to join as a new node",
   supernode: "The map can also be recovered from the DataNodes: see `qdfs help recovery`",
-};
-/** Advice on how to get an encrypted directory, because one that already has data cannot be encrypted in place. */
-const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
-  datanode: "start a new DataNode with an empty directory, then run `qdfs drain` for the old one",
-  supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
 };
 export const LOCK = "lock.db";
 /** What file systems, file servers and desktops put into an empty volume, and what keeps an empty directory in git. */
@@ -259,10 +256,10 @@ interface Unlocked {
  * @throws QdfsError WRONG_KEY, DATA_DIR_UNUSABLE, LOCAL_FILE
  */
 function withKey(path: string, identity: Identity, keyFiles: KeyFiles | undefined): Unlocked {
-  const { dataKey, role } = identity;
+  const { dataKey } = identity;
   if (dataKey === undefined) {
     if (keyFiles === undefined) return { identity, key: undefined };
-    throw unusable(path, `it is not encrypted. To encrypt the data, ${HOW_TO_ENCRYPT[role]}`);
+    throw unusable(path, `it is not encrypted. ${HOW_TO_ENCRYPT}`);
   }
   if (keyFiles === undefined) throw new QdfsError("WRONG_KEY", `data directory ${path} is encrypted; ${HOW_TO_UNLOCK}`, { path });
   const opened = openDataKey(dataKey, keyFiles);

@@ -81,8 +81,10 @@ export abstract class ServerCommand extends ServiceCommand {
   readonly listed = Option.Boolean("--listed", false, { hidden: true });
   /** `qdfs up` and `qdfs server DIR` set this to the number of their DataNodes, if they restart servers that exit. */
   readonly supervisedNodes = Option.String("--supervised-nodes", { hidden: true });
-  /** `qdfs up` and `qdfs server DIR` set this to their data directory. */
+  /** `qdfs up` and `qdfs server DIR` set these to their data directory, their name and their --nodes. */
   readonly storeData = Option.String("--store-data", { hidden: true });
+  readonly storeCommand = Option.String("--store-command", { hidden: true });
+  readonly storeNodes = Option.String("--store-nodes", { hidden: true });
   /** `qdfs server` sets these if its settings name a second data directory. */
   readonly servedData = Option.String("--served-data", { hidden: true });
   readonly unservedData = Option.String("--unserved-data", { hidden: true });
@@ -99,6 +101,9 @@ export abstract class ServerCommand extends ServiceCommand {
       servedData,
       unservedData,
       storeData,
+      storeCommand: this.storeCommand ?? "",
+      storeNodes: parseCount(this.storeNodes ?? "0", "--store-nodes", 0, NODES_MAX),
+      helmRelease: process.env.QDFS_HELM_RELEASE ?? "",
     };
   }
 

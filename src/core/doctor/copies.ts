@@ -3,14 +3,15 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
-import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAddress } from "../base/units.ts";
+import { formatCopies, formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { type BackupStatus, newestBackup, targetWords } from "../cluster/health/backup-status.ts";
 import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
+import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
-import { addition, DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
-import { isListed } from "./launch.ts";
+import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { wayOf } from "./launch.ts";
 import { answering, filesIn, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
@@ -20,7 +21,10 @@ export function copyFindings(observations: Observations): readonly DoctorFinding
   if (map.partitions.length === 0) {
     const what = `the cluster is not ready: ${status?.waitingFor || map.waitingFor || "its partitions are not assigned yet"}`;
     const lost = "if there were files before, the SuperNode was started with a wrong directory: stop it, and use the right one";
-    return [finding("waiting", "critical", what, { examples: map.nodes.length === 0 ? [lost] : [], fix: [addition(map)] })];
+    const fix = [
+      wayOf(map) === "separate" ? addition(map) : "qdfs nodes   # shows who has joined; the logs of the others say why they wait",
+    ];
+    return [finding("waiting", "critical", what, { examples: map.nodes.length === 0 ? [lost] : [], fix })];
   }
   const live = answering(observations);
   const away = awayIn(map, live);
@@ -254,7 +258,7 @@ function exposed(
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
-    return [finding("exposed", "note", what, { examples, fix: toleranceHints(observations) })];
+    return [finding("exposed", "note", what, { examples, fix: moreCopies(observations.map) })];
   }
   const last = lacksShards || bad.some(({ exposure }) => exposure.lost.length > 0);
   const fix = [
@@ -271,20 +275,6 @@ function exposed(
   ];
 }
 
-/** `qdfs server DIR` grows with a list of directories, and then raises the number of copies by itself. */
-function singleDiskHints({ map }: Observations): readonly string[] | undefined {
-  if (isListed(map) || map.launch?.supervisedNodes !== 1 || map.nodes.length !== 1) return undefined;
-  return ["qdfs server LIST   # grow to three disks or machines: see docs/start/cluster.md"];
-}
-
-/** How the cluster gets a quorum that tolerates the loss of a DataNode. */
-function toleranceHints(observations: Observations): readonly string[] {
-  const { map } = observations;
-  const n = Math.max(3, map.policy.n);
-  const first = placeable(map).length < n ? [addition(map, `until there are ${n}`)] : [];
-  return singleDiskHints(observations) ?? [...first, shellCommand`qdfs quorum set majority,n=${n}`];
-}
-
 /** Only machines with several DataNodes: `exposed` covers those with one. */
 function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>): readonly DoctorFinding[] {
   const { map } = observations;
@@ -294,12 +284,7 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
     return words === "" ? [] : [words];
   });
   if (examples.length === 0) return [];
-  const isLocal = map.supernodes.every((address) => isLoopback(parseAddress(address).host));
-  const more =
-    isLocal && !isListed(map)
-      ? "qdfs supernode --host HOST --data DIR   # restart all servers with --host. Then other machines can join"
-      : addition(map, "on another machine");
-  const fix = hosts.length < map.policy.n ? more : "qdfs status   # are partitions still moving, or DataNodes down?";
+  const fix = hosts.length < map.policy.n ? moreMachines(map) : "qdfs status   # are partitions still moving, or DataNodes down?";
   return [
     finding("host-exposed", "note", "the failure of one machine could make files unavailable, or lose them", {
       examples,
@@ -316,5 +301,5 @@ function noSpare(observations: Observations): readonly DoctorFinding[] {
   if (nodes > Math.max(n, shards)) return [];
   const parts = nodes > n ? `${shards} shards of each large chunk, lost shards` : `${formatCopies(n)} of each file, lost copies`;
   const what = `there is no spare DataNode: with ${formatMany(nodes, "DataNode")} and ${parts} cannot be re-created elsewhere`;
-  return [finding("no-spare", "note", what, { fix: singleDiskHints(observations) ?? [addition(map)] })];
+  return [finding("no-spare", "note", what, { fix: n === 1 ? moreCopies(map, 1) : [addition(map)] })];
 }

@@ -3,10 +3,9 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
-import { isOpen } from "../cluster/accounts.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
-import { isListed, longerList, packagedSuperNode } from "./launch.ts";
+import { packagedSuperNode } from "./launch.ts";
 
 /** Examples that a finding lists. */
 export const DOCTOR_EXAMPLES_MAX = 10;
@@ -53,15 +52,6 @@ export function finding(kind: string, severity: Severity, what: string, rest: Re
 /** `dn-1 and dn-2`, `dn-1, dn-2 and dn-3`. */
 export function nodeList(nodes: Iterable<NodeNumber>): string {
   return andList([...nodes].toSorted((a, b) => a - b).map(nodeName));
-}
-
-/** The command that adds a DataNode, with a remark on where or why. In a secure cluster, it prints the command to run. */
-export function addition(map: ObservedMap, remark?: string): string {
-  const { supernodes, security } = map;
-  if (isListed(map)) return longerList(map, remark ? `a directory (${remark})` : "a directory");
-  if (!isOpen({ security }))
-    return `qdfs token create --node   # prints the command for another DataNode${remark ? `, ${remark}` : ""}`;
-  return shellCommand`qdfs datanode --port 0 --data DIR --supernode ${supernodes.join(",")}` + (remark ? `   # ${remark}` : "");
 }
 
 /** The command that replaces a SuperNode whose data directory is lost. */

@@ -1,6 +1,6 @@
 /**
- * Commands that depend on how the servers were started: by `qdfs server` or `qdfs up`, or by a systemd unit of the Debian
- * package. A server that is down cannot say that, so the doctor assumes that it was started like those that answer.
+ * Commands that depend on how the servers were started: by `qdfs server` or `qdfs up`, by the Helm chart, or by a systemd unit
+ * of the Debian package. A server that is down cannot say that, so the doctor assumes that it was started like those that answer.
  */
 
 import { groupBy } from "../base/group-by.ts";
@@ -20,7 +20,9 @@ function isRoleUnit(unit: string | undefined): boolean {
 /** The way in which most of these servers were started. Units of other packages are ignored. */
 export function commonLaunch(launches: readonly Launch[]): Launch | undefined {
   const known = launches.map(({ unit, ...rest }) => ({ ...rest, unit: UNITS.includes(unit) ? unit : "" }));
-  const groups = [...groupBy(known, ({ listed, unit }) => `${listed} ${unit}`).values()];
+  // DataNodes that were added by hand do not change how the store itself is started.
+  const own = known.some(isSupervised) ? known.filter(isSupervised) : known;
+  const groups = [...groupBy(own, ({ listed, unit }) => `${listed} ${unit}`).values()];
   return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }
 
@@ -33,10 +35,33 @@ export function isListed({ launch }: ObservedMap): boolean {
   return launch?.listed ?? false;
 }
 
+/** How a store is run. `directory` is `qdfs server DIR`, which counts as `up` if it has several DataNodes. */
+export type Way = "directory" | "list" | "up" | "separate" | "chart";
+
+export function wayOf({ launch }: ObservedMap): Way {
+  if (launch?.listed) return "list";
+  if (launch?.helmRelease) return "chart";
+  // A restart would delete a temporary store, so it grows by separate servers.
+  if (!launch || !isSupervised(launch) || launch.storeCommand === "temp") return "separate";
+  // Servers of 0.6.0 and earlier do not report their command.
+  const isServer = launch.storeCommand ? launch.storeCommand === "server" : launch.unit !== "qdfs";
+  return isServer && (launch.storeNodes || launch.supervisedNodes) === 1 ? "directory" : "up";
+}
+
+export function helmReleaseOf({ launch }: ObservedMap): { readonly namespace: string; readonly release: string } {
+  const [namespace = "", release = "RELEASE"] = (launch?.helmRelease ?? "").split("/");
+  return { namespace, release };
+}
+
 /** The command that starts the server at this address again. Undefined: it was started by hand, with a command of its own. */
 export function managedStart(map: ObservedMap, role: keyof typeof ROLE_UNITS, address: string): string | undefined {
   const { listed = false, unit = "", supervisedNodes = 0 } = map.launch ?? {};
   const host = hostOf(address);
+  if (wayOf(map) === "chart") {
+    const { namespace, release } = helmReleaseOf(map);
+    const labels = `app.kubernetes.io/instance=${release},app.kubernetes.io/component=${role}`;
+    return shellCommand`kubectl -n ${namespace} get pods -l ${labels}   # Kubernetes restarts them; if one stays down, see docs/operations/kubernetes.md#when-something-is-lost`;
+  }
   const own = isRoleUnit(unit) ? ROLE_UNITS[role] : unit;
   if (own !== "")
     return shellCommand`systemctl start ${own}   # on ${host}; if it runs already, read its log: journalctl -u ${own}`;
@@ -44,13 +69,6 @@ export function managedStart(map: ObservedMap, role: keyof typeof ROLE_UNITS, ad
   // In a larger cluster, this server may be one of those that were added by hand.
   if (supervisedNodes === 0 || map.nodes.length > supervisedNodes) return undefined;
   return "qdfs server DIR   # if the server stays down, read the log of your `qdfs server` or `qdfs up`, and restart that command";
-}
-
-/** How a cluster with a list of directories grows. */
-export function longerList({ launch }: ObservedMap, what: string): string {
-  if (!launch?.unit) return `qdfs server LIST   # restart one machine after the other, with ${what} added to the list`;
-  const restart = shellCommand`systemctl restart ${launch.unit}`;
-  return `${restart}   # on one machine after the other, with ${what} added to "volumes" in /etc/qdfs/server.toml`;
 }
 
 /** The start of a SuperNode's command with the package's user and settings. Undefined: it is not run by the package. */

@@ -11,8 +11,9 @@ import { hasSeveral } from "../cluster/map/supernodes.ts";
 import { accountLabel, labelIn, machineOf, machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { NodeState } from "../wire/messages.ts";
+import { emptying } from "./disk-advice.ts";
 import { outcomeOf } from "./exposure.ts";
-import { addition, type DoctorFinding, finding } from "./finding.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
 import { isListed } from "./launch.ts";
 import { answering, ledStatus, type Observations } from "./observations.ts";
 
@@ -64,17 +65,14 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   return [...new Set(hints)];
 }
 
-/** How to get rid of a disk that still runs, in a list without enough other disks for a drain. Otherwise undefined. */
-export function dyingDiskHints(map: ObservedMap, number: NodeNumber): readonly string[] | undefined {
-  if (!isListed(map) || canDrain(map, number)) return undefined;
+/** How to get rid of a disk that still runs. In a list without enough other disks for a drain, it is replaced if that is safe. */
+export function dyingDiskHints(map: ObservedMap, number: NodeNumber, condition: string): readonly string[] {
+  if (!isListed(map) || canDrain(map, number)) return emptying(map, number, condition);
   const name = nodeName(number);
   const absent = map.nodes.filter((node) => node.number === number || node.state === NodeState.DOWN);
   const without = new Set(absent.map((node) => node.number));
   if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
-    return [
-      addition(map, "on a new disk"),
-      shellCommand`qdfs drain ${name}   # after that. Keep its disk until then: it may have the only copies`,
-    ];
+    return emptying(map, number, condition);
   return [shellCommand`qdfs replace ${name}   # only if its disk is dying, after you have mounted an empty one instead`];
 }
 

@@ -14,9 +14,10 @@ import { lastAddressOf } from "../cluster/membership/replacement.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { clockFindings } from "./clocks.ts";
+import { addition, removal } from "./disk-advice.ts";
 import { diskFindings, diskStep } from "./disks.ts";
 import { outcomeOf } from "./exposure.ts";
-import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
+import { type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { restoreSteps } from "./fork.ts";
 import { isListed, managedStart } from "./launch.ts";
 import { dyingDiskHints, machineFindings, replaceHints, SALVAGE } from "./machines.ts";
@@ -104,14 +105,14 @@ function nodeFindings(
     const fix =
       standing === Standing.DRAINING
         ? ["qdfs status   # it is being drained"]
-        : (dyingDiskHints(observations.map, number) ?? [shellCommand`qdfs drain ${name}   # if it does not stop`]);
+        : dyingDiskHints(observations.map, number, "if it does not stop");
     found.push(finding("node-flapping", "warning", what, { fix }));
   }
   if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0 && !status?.mayHoldShards) {
     const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
     found.push(
       finding("node-drained", "note", what, {
-        fix: [shellCommand`qdfs remove ${name}`, shellCommand`qdfs drain --cancel ${name}   # to use it again`],
+        fix: [removal(observations.map, number), shellCommand`qdfs drain --cancel ${name}   # to use it again`],
       }),
     );
   }
@@ -237,6 +238,7 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   // `qdfs remove --dead` refuses to give up the last replica of a partition.
   const live = answering(observations);
   if (live.size > 0 && outcomeOf(map, live).lost.length > 0) return [SALVAGE];
+  if (map.nodes.length === 1) return [];
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),

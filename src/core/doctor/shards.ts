@@ -10,8 +10,9 @@ import { lacksShards } from "../cluster/health/health.ts";
 import { isGone, standingOf } from "../cluster/map/standing.ts";
 import { MIB } from "../limits.ts";
 import { Standing } from "../wire/messages.ts";
+import { addition } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
-import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 

@@ -12,7 +12,9 @@ import { FREE_BYTES_MIN } from "../limits.ts";
 import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
 import { NodeState, Standing } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
-import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
+import { moreRoom } from "./disk-advice.ts";
+import { type DoctorFinding, finding, type Severity } from "./finding.ts";
+import { isListed } from "./launch.ts";
 import { dyingDiskHints } from "./machines.ts";
 import type { Observations } from "./observations.ts";
 
@@ -35,7 +37,7 @@ export function roomHints({ map, status }: Observations): readonly string[] {
     "df -h   # if other files fill the disk, move them away, or enlarge the disk; qdfs notices the room by itself",
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
-    addition(map, "on another disk; only a share of the data moves there, so then drain any DataNode that stays full"),
+    ...moreRoom(map),
     ...(canDrainFullest(map, status?.nodes ?? []) ? ["qdfs drain NODE   # moves all its data to others"] : []),
   ];
 }
@@ -142,13 +144,8 @@ function rereadHints(node: string): readonly string[] {
 function lastResortHints(map: Observations["map"], number: NodeNumber): readonly string[] {
   const name = nodeName(number);
   const remove = shellCommand`qdfs remove --dead ${name}   # if it cannot be drained; stop it first, and keep its disk until this has finished`;
-  return (
-    dyingDiskHints(map, number) ?? [
-      ...(canDrain(map, number) ? [] : [addition(map, "on a new disk, if the error stays")]),
-      shellCommand`qdfs drain ${name}   # if the error stays`,
-      ...(map.policy.n > 1 ? [remove] : []),
-    ]
-  );
+  const canRemove = map.policy.n > 1 && (!isListed(map) || canDrain(map, number));
+  return [...dyingDiskHints(map, number, "if the error stays"), ...(canRemove ? [remove] : [])];
 }
 
 /** An alarm of a kind that this version does not know is shown in its own words. */

@@ -14,7 +14,7 @@ import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
-import { isListed, managedStart, packagedSuperNode } from "./launch.ts";
+import { isListed, managedStart, packagedSuperNode, wayOf } from "./launch.ts";
 import { SALVAGE } from "./machines.ts";
 import { answering, ledStatus, type Observations } from "./observations.ts";
 
@@ -161,7 +161,8 @@ function awayFindings(
   // In a list, a SuperNode on a failed disk is replaced along with that, for which the DataNode's finding names the command.
   const hasFailedAlone = nodesOn(map, hostOf(address)).every((node) => answering(observations).has(node.number));
   const renewing = shellCommand`qdfs remove ${name}   # only if it cannot be started again; a listed machine then starts a new one`;
-  const fix = isListed(map) ? [start, ...(hasFailedAlone ? [renewing] : [])] : [start, ...replacing];
+  const byHand = wayOf(map) === "chart" ? [] : replacing;
+  const fix = isListed(map) ? [start, ...(hasFailedAlone ? [renewing] : [])] : [start, ...byHand];
   return [finding("standby-down", "warning", `the SuperNode ${name} does not answer: ${margin}`, { examples: [silence], fix })];
 }
 

@@ -4,7 +4,8 @@ import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention/retention.ts";
 import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
 import type { NodeStatus } from "../wire/messages.ts";
-import { addition, type DoctorFinding, finding } from "./finding.ts";
+import { moreRoom } from "./disk-advice.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 import { storageFindings } from "./storage.ts";
 
@@ -29,7 +30,7 @@ function reachFinding({ map, status }: Observations): readonly DoctorFinding[] {
   const reachMs = status?.garbage?.trashReachMs;
   if (!reachMs) return [];
   const fix = [
-    addition(map, "on another disk, to keep more"),
+    ...moreRoom(map),
     "qdfs bucket set BUCKET --versions on   # the versions that S3 lists are never purged to make room",
   ];
   return [finding("trash-shortened", "note", formatTrashReach(map.policy, reachMs), { fix })];

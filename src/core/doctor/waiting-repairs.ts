@@ -2,8 +2,9 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { type AlarmKind, formatAlarm } from "../cluster/health/alarm.ts";
 import { cancelHints } from "./changes.ts";
+import { addition } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
-import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 

@@ -1752,6 +1752,12 @@ export interface Launch {
   readonly servedData?: string;
   /** the data directory of the `qdfs up` or `qdfs server DIR` that runs this server */
   readonly storeData?: string;
+  /** which of the two it is: "up" or "server", or "temp" for either with --temp */
+  readonly storeCommand?: string;
+  /** the --nodes of that command */
+  readonly storeNodes?: number;
+  /** NAMESPACE/NAME of the Helm release that runs this server */
+  readonly helmRelease?: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */

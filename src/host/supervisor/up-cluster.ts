@@ -253,7 +253,8 @@ export class UpCluster {
     args: readonly string[],
     more: Pick<ChildOptions, "supernode" | "firstArgs">,
   ): ChildServer {
-    const { dataDir, temporary, restart, nodes, say } = this.#options;
+    const { dataDir, temporary, restart, nodes, superFlags, say } = this.#options;
+    const command = superFlags.includes("--server-defaults") ? "server" : "up";
     if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
     const restarts = new RestartLoop({
       policy: RESTARTS,
@@ -272,6 +273,8 @@ export class UpCluster {
         "--data",
         join(dataDir, directory),
         `--store-data=${dataDir}`,
+        `--store-command=${temporary ? "temp" : command}`,
+        `--store-nodes=${nodes}`,
         ...(restart ? [`--supervised-nodes=${nodes}`] : []),
         ...args,
       ],

@@ -13,7 +13,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     QDFS_SERVER_DIR:
       "a directory of this machine's `qdfs server`. Commands use the token in it (default: ask the server on port 7100)",
     QDFS_CLUSTER_SECRET: "the [secret](../start/cluster.md#the-secret-and-the-root-key) of `qdfs server` on several machines",
-    QDFS_SYSTEMD_UNIT: "set by the units of the Debian package, so that `qdfs doctor` suggests `systemctl` commands",
+    "QDFS_SYSTEMD_UNIT QDFS_HELM_RELEASE":
+      "set by the Debian package and the Helm chart, so that `qdfs doctor` suggests their commands",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",

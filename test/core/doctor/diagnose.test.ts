@@ -140,13 +140,13 @@ describe("the diagnosis", () => {
   test("a single DataNode is told to grow, because a larger quorum would be refused", () => {
     const world = { nodes: 1, n: 1, w: 1, r: 1 };
     expect(found(world, "exposed").fix).toEqual([
-      expect.stringMatching(/^qdfs datanode .* until there are 3$/),
+      expect.stringMatching(/^qdfs datanode .* add 2 DataNodes in this way$/),
       "qdfs quorum set majority,n=3",
     ]);
     const seen = observationsOf(world);
     const map = { ...seen.map, launch: { listed: false, unit: "", supervisedNodes: 1 } };
     const commands = diagnose({ ...seen, map }).flatMap(({ fix }) => fix.map((line) => line.split("   #")[0]));
-    expect(commands).toEqual(["qdfs server LIST", "qdfs server LIST"]);
+    expect(commands).toEqual(["qdfs server DIR NEW_DIR1 NEW_DIR2", "qdfs server DIR NEW_DIR1 NEW_DIR2 NEW_DIR3"]);
   });
 
   test("a dead node: files with fewer than N copies, the cost of the next death, and how to restart or replace the node", () => {

@@ -21,7 +21,7 @@ test("draining is suggested only if another DataNode can take the data", () => {
 });
 
 test("the advice to add a DataNode says that a full one may have to be drained afterwards", () => {
-  expect(roomHints(observationsOf({ nodes: 1, n: 1, w: 1, r: 1 })).at(-1)).toMatch(/^qdfs datanode .*then drain/);
+  expect(roomHints(observationsOf({ nodes: 1, n: 1, w: 1, r: 1 })).at(-1)).toMatch(/then drain/);
 });
 
 test("a disk without free inodes is reported as full, with the cause", () => {

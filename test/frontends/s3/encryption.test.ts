@@ -31,7 +31,9 @@ test("a cluster that is not encrypted refuses, says how to get there, and stores
     await s3.send("PUT", "/photos?encryption", configuration()),
   ]) {
     expect(answer.status).toBe(400);
-    expect(answer.xml.textOf("Message")).toMatch(/dn-1 is not\. Start new DataNodes with --encrypt --key-file FILE/);
+    expect(answer.xml.textOf("Message")).toMatch(
+      /dn-1 is not\. To encrypt an existing store, back it up, .* --encrypt --key-file FILE/,
+    );
   }
   expect((await s3.send("HEAD", "/photos/b")).status).toBe(404);
   expect((await s3.send("GET", "/photos?encryption")).status).toBe(404);

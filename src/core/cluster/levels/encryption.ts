@@ -12,6 +12,10 @@ import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { requireMembersKnow, serversWithout, withFeature } from "./store-level.ts";
 
+/** This works however the store is run. Only separate servers can be replaced one by one, which the page describes. */
+export const HOW_TO_ENCRYPT =
+  "To encrypt an existing store, back it up, and restore it into a new one that has --encrypt --key-file FILE (docs/operations/encryption.md)";
+
 /** The DataNodes whose directories are unencrypted, including those that are down or draining, but not those declared dead. */
 function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
   return nodes.filter((node) => standingOf(node) !== Standing.DEAD && !node.encrypted);
@@ -23,9 +27,7 @@ export function requireMembersEncrypted(map: ClusterMap): void {
   const names = unencryptedMembers(map).map(({ number }) => nodeName(number));
   if (names.length === 0) return;
   const why = `clients can ask for encryption once all DataNodes are encrypted, and ${andList(names)} ${names.length === 1 ? "is" : "are"} not`;
-  const how =
-    "Start new DataNodes with --encrypt --key-file FILE, then drain and remove the others (docs/operations/encryption.md)";
-  throw new QdfsError("WRONG_STATE", `${why}. ${how}`, { nodes: names });
+  throw new QdfsError("WRONG_STATE", `${why}. ${HOW_TO_ENCRYPT}`, { nodes: names });
 }
 
 /**

@@ -166,6 +166,7 @@ function requireEnough(map: ClusterMap, node: Node): void {
   const why = words.length > 0 ? ` (${words.join(", ")})` : "";
   const left = `only ${formatMany(up.length, "DataNode")} ${up.length === 1 ? "is" : "are"} left for ${formatCopies(n)}${why}`;
   throw new QdfsError("CLUSTER_WAITING", `without ${nodeName(node.number)}, ${left}. Start another one first`, {
+    hint: "`qdfs doctor` prints the command that adds or starts a DataNode in this store",
     need: n,
     got: up.length,
   });

@@ -3350,7 +3350,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.endpoint != null) { w.uint32(322).fork(); writeS3Endpoint(w, m.endpoint); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "" };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3360,6 +3360,9 @@ function readLaunch(r: StrictReader, outer: number): Message {
       case 34: m.unservedData = r.string(); break;
       case 42: m.servedData = r.string(); break;
       case 50: m.storeData = r.string(); break;
+      case 58: m.storeCommand = r.string(); break;
+      case 64: m.storeNodes = r.uint32(); break;
+      case 74: m.helmRelease = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3373,6 +3376,9 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.unservedData != null) w.uint32(34).string(m.unservedData);
   if (m.servedData != null) w.uint32(42).string(m.servedData);
   if (m.storeData != null) w.uint32(50).string(m.storeData);
+  if (m.storeCommand != null) w.uint32(58).string(m.storeCommand);
+  if (m.storeNodes != null) w.uint32(64).uint32(m.storeNodes);
+  if (m.helmRelease != null) w.uint32(74).string(m.helmRelease);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };

@@ -1,0 +1,144 @@
+/**
+ * Words the commands that add, empty or remove a disk, for each way of running a store. Messages that cannot know the way refer
+ * to `qdfs doctor` instead. test/e2e/disks/advice.test.ts lists the commands, and runs them.
+ */
+
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { quoted, shellCommand } from "../base/shell.ts";
+import { oneLine } from "../base/text.ts";
+import { isLoopback, parseAddress } from "../base/units.ts";
+import { isOpen } from "../cluster/accounts.ts";
+import type { ObservedMap } from "../cluster/health/health.ts";
+import { hostOf } from "../cluster/map/placement.ts";
+import { placeable } from "../cluster/map/standing.ts";
+import { canDrain } from "../cluster/membership/replacement.ts";
+import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
+import { helmReleaseOf, wayOf } from "./launch.ts";
+
+const ONE_COPY_RISK = "the loss of any one disk then loses the store";
+const SAME_FLAGS = "restart like this, with your other flags";
+
+/** A command, and what its reader must know. */
+type Step = readonly [command: string, ...remarks: (string | false | undefined)[]];
+
+function line([command, ...remarks]: Step): string {
+  const remark = remarks.filter(Boolean).join("; ");
+  return remark === "" ? command : `${command}   # ${oneLine(remark)}`;
+}
+
+/** The directory as its owner names it. A store that was migrated from MinIO is in a subdirectory of that. */
+function directoryOf({ launch }: ObservedMap): string {
+  return launch?.storeData?.replace(/(?<=.)\/\.qdfs$/, "") || "DIR";
+}
+
+/** Adds `count` DataNodes. Without `quorum`, the second and third disk of `qdfs server` become copies. */
+function growth(map: ObservedMap, count: number, quorum?: string): Step {
+  switch (wayOf(map)) {
+    case "directory":
+    case "list":
+      return longerList(map, count, quorum);
+    case "up":
+      return moreChildren(map, count);
+    case "chart": {
+      const { release, namespace } = helmReleaseOf(map);
+      // A pod that has lost its volume is in the map twice, but only one of the two has its address.
+      const pods = map.nodes.map(({ grpc }) => Number(/-datanode-(\d+)\./.exec(grpc)?.[1] ?? -1) + 1);
+      const replicas = `datanode.replicas=${Math.max(0, ...pods) + count}`;
+      return [shellCommand`helm upgrade ${release} CHART --namespace ${namespace} --reuse-values --set ${replicas}`];
+    }
+    case "separate": {
+      const repeat = count > 1 && `add ${count} DataNodes in this way`;
+      if (!isOpen(map)) return ["qdfs token create --node", "prints the command for another DataNode", repeat];
+      return [shellCommand`qdfs datanode --port 0 --data DIR --supernode ${map.supernodes.join(",")}`, repeat];
+    }
+  }
+}
+
+function longerList(map: ObservedMap, count: number, quorum: string | undefined): Step {
+  const added = count === 1 ? ["NEW_DIR"] : Array.from({ length: count }, (_, index) => `NEW_DIR${index + 1}`);
+  const isList = wayOf(map) === "list";
+  const inTurn = machineCount(map) > 1 && "one machine after the other";
+  const dropQuorum = isList && quorum === undefined && map.policy.n < REPLICAS_DEFAULT && "drop any quorum setting";
+  if (map.launch?.unit) {
+    const setting = quorum === undefined ? "" : `, and set quorum = "${quorum}",`;
+    const edit = `first add ${added.join(" ")} to "volumes"${setting} in /etc/qdfs/server.toml`;
+    return [shellCommand`systemctl restart ${map.launch.unit}`, edit, dropQuorum, inTurn];
+  }
+  const words = [isList ? "LIST" : directoryOf(map), ...added, ...(quorum === undefined ? [] : ["--quorum", quorum])];
+  return [shellCommand`qdfs server ${words}`, SAME_FLAGS, dropQuorum, inTurn];
+}
+
+function moreChildren(map: ObservedMap, count: number): Step {
+  const { storeNodes, supervisedNodes, storeCommand, storeData, unit } = map.launch ?? {};
+  const before = storeNodes || supervisedNodes || map.nodes.length;
+  const places = Array.from({ length: count }, (_, index) => quoted(`${storeData || "DIR"}/dn${before + index + 1}`));
+  const mount = `first mount ${count === 1 ? "the new disk" : "the new disks"} at ${places.join(", ")}`;
+  if (unit) return [shellCommand`systemctl restart ${unit}`, mount, `set nodes = ${before + count} in its file in /etc/qdfs`];
+  const start = storeCommand === "server" ? ["server"] : ["up", "--data"];
+  return [shellCommand`qdfs ${start} ${directoryOf(map)} --nodes ${before + count}`, mount, SAME_FLAGS];
+}
+
+function machineCount(map: ObservedMap): number {
+  return new Set(placeable(map).map(hostOf)).size;
+}
+
+/** The command that adds a DataNode, and keeps the number of copies. `remark` says where or why. */
+export function addition(map: ObservedMap, remark?: string): string {
+  const { n, w, r } = map.policy;
+  const kept = n === 1 ? "majority,n=1" : `n=${n},w=${w},r=${r}`;
+  return line([...growth(map, 1, n < REPLICAS_DEFAULT ? kept : undefined), remark, n === 1 && ONE_COPY_RISK]);
+}
+
+/** The commands with which another disk gives room. */
+export function moreRoom(map: ObservedMap): readonly string[] {
+  const machines = machineCount(map);
+  const isOnEach = machines > 1 && machines <= map.policy.n;
+  const isMirrored = wayOf(map) === "list" && machines === 1 && map.policy.n === 2 && placeable(map).length === 2;
+  const oneCopy: Step = [
+    "qdfs quorum set majority,n=1",
+    "instead, only if the second disk was meant for room and not for a copy",
+    "first restart with --quorum majority,n=1",
+    ONE_COPY_RISK,
+  ];
+  return [
+    addition(map, isOnEach ? "every machine has a copy of everything, so add a disk to each" : "another disk gives room"),
+    ...(isMirrored ? [line(oneCopy)] : []),
+    "qdfs weights size   # after that, so that larger disks take more of the data; then drain any DataNode that stays full",
+  ];
+}
+
+/** The commands for a quorum that tolerates the loss of a DataNode, with `spares` more DataNodes than copies. */
+export function moreCopies(map: ObservedMap, spares = 0): readonly string[] {
+  const n = Math.max(REPLICAS_DEFAULT, map.policy.n);
+  const missing = n + spares - placeable(map).length;
+  const raise = shellCommand`qdfs quorum set majority,n=${n}`;
+  if (missing <= 0) return [raise];
+  if (wayOf(map) !== "directory") return [line(growth(map, missing)), raise];
+  return [line([...growth(map, missing), "keeps three copies: see docs/start/cluster.md"])];
+}
+
+/** The command that spreads the copies over more machines. */
+export function moreMachines(map: ObservedMap): string {
+  const isLocal = map.supernodes.every((address) => isLoopback(parseAddress(address).host));
+  if (!isLocal) return addition(map, "on another machine");
+  if (wayOf(map) === "separate")
+    return "qdfs supernode --host HOST --data DIR   # restart all servers with --host. Then other machines can join";
+  return "qdfs server URLS --cluster-secret-file FILE   # on three machines: see docs/start/cluster.md#from-one-machine-to-three";
+}
+
+/** The commands that empty a DataNode which still runs. If the drain would be refused, a disk is added first. */
+export function emptying(map: ObservedMap, number: NodeNumber, condition: string): readonly string[] {
+  const drain = shellCommand`qdfs drain ${nodeName(number)}`;
+  if (canDrain(map, number)) return [line([drain, condition])];
+  return [addition(map, condition), line([drain, "after that. Keep its disk until then: it may have the only copies"])];
+}
+
+/** The command that removes a drained DataNode. */
+export function removal(map: ObservedMap, number: NodeNumber): string {
+  const way = wayOf(map);
+  return line([
+    shellCommand`qdfs remove ${nodeName(number)}`,
+    way === "list" && "then take its directory off the list",
+    way === "chart" && "then lower datanode.replicas if it is the last pod, and delete its claim and its pod",
+  ]);
+}
