@@ -87,6 +87,20 @@ test("a new disk that was cut off for a minute does not date versions by its own
   expect(await timeErrorMs()).toBeLessThan(CLOCK_AGREEMENT_MS);
 });
 
+test("disks that know no time do not wait for a wiped disk, whose address a new one has taken", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster();
+  for (const node of [1, 2, 3]) cluster.crash(node);
+  for (const { store } of [cluster.disk(1), cluster.disk(2)])
+    await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], writtenAtMs: 0 }));
+  cluster.wipe(3);
+  cluster.skewClock(1, DAY_MS);
+  for (const node of [3, 1, 2]) cluster.restart(node);
+  cluster.runtime.advance(3 * CLOCK_CHECK_MS);
+  const client = await cluster.client();
+  expect(await cluster.until(client.put("/f", BYTES))).toMatchObject({ version: 1 });
+});
+
 test("without agreement, the cluster keeps its data, serves, and raises an alarm", async () => {
   const { cluster, client, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles("one", "two", "three");
   cluster.skewClock(1, YEAR_MS);

@@ -104,8 +104,18 @@ export class MemoryCluster {
     this.#cluster.kill(this.#host(number), "kill");
   }
 
+  /** Gives a crashed node an empty disk. */
+  wipe(number: number): void {
+    this.#cluster.wipe(this.#host(number));
+  }
+
   crashSuperNode(): void {
     this.#cluster.kill(this.#cluster.superHost, "kill");
+  }
+
+  restartSuperNode(): void {
+    this.#cluster.startSuperNode();
+    this.runtime.advance(10);
   }
 
   /** Its calls never end. */

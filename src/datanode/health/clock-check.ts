@@ -1,7 +1,7 @@
 /** Reads the clocks of the other machines for the cluster time (P59), stores that time, and raises the alarms about clocks. */
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { DAY_MS, formatDuration, isoTime } from "../../core/base/units.ts";
-import { nodeOf } from "../../core/cluster/map/map.ts";
+import { NO_ADDRESS, nodeOf } from "../../core/cluster/map/map.ts";
 import {
   isPossibleTime,
   looksLikePauses,
@@ -97,6 +97,7 @@ export class ClockCheck {
       peers: readings.flatMap(({ report, atMs }) => (report ? [{ ...report, trackedMs: report.trackedMs + sinceMs(atMs) }] : [])),
       mayBegin: asked.every(({ number }, at) => number > maps.self || answers[at] !== undefined),
       haveAllAnswered: readings.length === asked.length,
+      isNobodyLeftToAsk: asked.every(({ grpc }, at) => grpc === NO_ADDRESS || answers[at] !== undefined),
       answered: [maps.self, ...readings.map(({ node }) => node.number)],
     });
     this.#setAlarms(machineCount);

@@ -63,6 +63,8 @@ export interface Readings {
   /** Whether a new disk may begin with its system clock, because no older DataNode could tell it the time. */
   readonly mayBegin: boolean;
   readonly haveAllAnswered: boolean;
+  /** Whether the DataNodes that have not answered all lack an address, for example because a new disk has taken it. */
+  readonly isNobodyLeftToAsk: boolean;
   /** The DataNodes whose clocks were read, including this one. */
   readonly answered: readonly NodeNumber[];
 }
@@ -79,6 +81,7 @@ export class ClusterTime {
   /** The DataNodes that answered the last check, and whether all of them have answered any one check. */
   #answered: readonly NodeNumber[] = [];
   #hasHeardAll = false;
+  #isNobodyLeftToAsk = false;
   /** The cluster time until the phase is `verified`. */
   #guess: RunningTime;
   #passedLimitMs = 0;
@@ -138,11 +141,12 @@ export class ClusterTime {
 
   /**
    * Whether `nowMs` may date a version of a file with these replicas. A disk that knows no time waits for the DataNodes that may
-   * know it. They may be down for good, so after PEERS_START_MS it waits only for a quorum, which the write needs anyway.
+   * know it. They may be down for good, so after PEERS_START_MS, or if they have no address, it waits only for a quorum, which
+   * the write needs anyway.
    */
   mayDate({ sets }: Configuration): boolean {
     if (this.#phase.name !== "new" || this.#hasHeardAll) return true;
-    if (this.elapsedMs() - this.#startedMs < PEERS_START_MS) return false;
+    if (!this.#isNobodyLeftToAsk && this.elapsedMs() - this.#startedMs < PEERS_START_MS) return false;
     return sets.every(({ nodes, w }) => nodes.filter((node) => this.#answered.includes(node)).length >= w);
   }
 
@@ -176,6 +180,7 @@ export class ClusterTime {
     this.#machineCount = machineCount;
     this.#answered = readings.answered;
     this.#hasHeardAll ||= readings.haveAllAnswered;
+    this.#isNobodyLeftToAsk = readings.isNobodyLeftToAsk;
     const clocksMs = [this.#clock.wallMs(), ...readings.clocksMs];
     if (this.#phase.name !== "verified") this.#learnFrom(readings.peers);
     const agreedMs = agreedTimeMs(clocksMs, machineCount);
