@@ -31,6 +31,8 @@ export class BadCopies {
   readonly #parts: BadCopiesParts;
   /** For each bad chunk, the index rows of the files that need it. */
   readonly #lacking = new Map<ChunkId, readonly ChunkRow[]>();
+  /** The bad chunks that have failed a check. The others have only not arrived yet. */
+  readonly #damaged = new Set<ChunkId>();
   readonly #givenUp = new Set<ChunkId>();
   /** Counts how often a repair was given up, or taken up again. */
   changes = 0;
@@ -59,6 +61,10 @@ export class BadCopies {
     return this.#lacking.has(chunk);
   }
 
+  isDamaged(chunk: ChunkId): boolean {
+    return this.#damaged.has(chunk);
+  }
+
   /** Whether the copy is bad and no file needs it, so that it only waits for garbage collection. */
   isGivenUp(chunk: ChunkId): boolean {
     return this.#givenUp.has(chunk);
@@ -71,6 +77,7 @@ export class BadCopies {
   add(row: ChunkRow, why: string, { isExpected = false } = {}): void {
     const others = this.#rowsLacking(row.chunk).filter(({ owner }) => owner !== row.owner);
     this.#lacking.set(row.chunk, [row, ...others]);
+    if (!isExpected) this.#damaged.add(row.chunk);
     if (this.neededRow(row.chunk) === undefined) return;
     this.#setGivenUp(row.chunk, false);
     if (!isExpected) this.#parts.copyFaults.damaged({ ...faultOf(row), why });
@@ -105,7 +112,7 @@ export class BadCopies {
   /** Ends the repair of a copy that no file needs any more. If the chunk still has index rows, it stays marked as bad. */
   giveUp(chunk: ChunkId): void {
     const lacking = this.#rowsLacking(chunk);
-    if (this.#parts.store.rowsOfChunk(chunk).length === 0) this.#lacking.delete(chunk);
+    if (this.#parts.store.rowsOfChunk(chunk).length === 0) this.#forget(chunk);
     this.#setGivenUp(chunk, this.has(chunk));
     this.#parts.checks.note(chunk);
     for (const row of lacking) this.#parts.copyFaults.repaired(faultOf(row));
@@ -113,7 +120,8 @@ export class BadCopies {
 
   /** Call this when the deletion of a chunk was cancelled. If its copy is bad, it has to be replaced after all. */
   spare(chunk: ChunkId): void {
-    for (const row of this.#rowsLacking(chunk)) this.add(row, "it was already damaged when its deletion was cancelled");
+    for (const row of this.#rowsLacking(chunk))
+      this.add(row, "it was already damaged when its deletion was cancelled", { isExpected: !this.isDamaged(chunk) });
   }
 
   /** Whether bytes with this checksum may replace the bad copy. */
@@ -129,9 +137,14 @@ export class BadCopies {
   /** Call this when a good copy has been stored for the files that own these rows. */
   replaced(chunk: ChunkId, rows: readonly ChunkRow[]): void {
     for (const row of rows) this.#parts.copyFaults.repaired(faultOf(row));
-    this.#lacking.delete(chunk);
+    this.#forget(chunk);
     this.#setGivenUp(chunk, false);
     this.#parts.checks.note(chunk);
+  }
+
+  #forget(chunk: ChunkId): void {
+    this.#lacking.delete(chunk);
+    this.#damaged.delete(chunk);
   }
 
   #setGivenUp(chunk: ChunkId, isGivenUp: boolean): void {

@@ -1,8 +1,9 @@
 /**
- * Damaged, missing and outdated copies on this node. Each is an alarm (alarms.ts) until it is repaired. The latest findings are
+ * Damaged, missing and outdated copies on this node. Damage is an alarm (alarms.ts) until it is repaired. The latest findings are
  * kept for reports (scrub, repair) and metrics.
  *
- * An outdated value raises no alarm, because every restart misses writes. Anti-entropy reports values that a disk has lost.
+ * Only a failed check of content raises the alarm. An outdated value or a copy that has not arrived yet does not, because every
+ * restart misses writes. Anti-entropy reports values that a disk has lost.
  */
 import type { Path } from "../../core/base/ids.ts";
 import type { Alarm } from "../../core/wire/messages.ts";
@@ -25,6 +26,7 @@ export interface CopyFault {
 export interface RecordedFault extends CopyFault {
   /** The sequence number of this fault since the process started, beginning at 0. */
   readonly serial: number;
+  why: string;
   repaired: boolean;
 }
 
@@ -38,25 +40,40 @@ export class CopyFaults {
   /** The number of faults that were found since the process started. */
   foundCount = 0;
   repairedCount = 0;
-  /** The number of outdated values that were found. */
+  /** The number of faults that were only missed writes when they were found. */
   olderCount = 0;
 
   constructor(alarms: Alarms) {
     this.#alarms = alarms;
   }
 
-  /** Records a fault and raises its alarm, unless the fault is already known and unrepaired. */
+  /** Records that stored content has failed a check, and raises its alarm, unless that is raised already. */
   damaged(fault: CopyFault): void {
+    if (this.#alarms.isRaised("corrupt", keyOf(fault))) return;
+    const finding = this.#find(fault) ?? this.#record(fault);
+    finding.why = fault.why;
+    this.#alarms.raise("corrupt", keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
+  }
+
+  /** Records a write that this node has missed, and has not fetched yet. Reports list it, but it raises no alarm. */
+  missed(fault: CopyFault): void {
+    if (this.#find(fault) !== undefined) return;
+    this.#record(fault);
+    this.olderCount += 1;
+  }
+
+  #find(fault: FaultId): RecordedFault | undefined {
+    return this.#open.get(subjectOf(fault))?.find((other) => isSame(other, fault));
+  }
+
+  #record(fault: CopyFault): RecordedFault {
     const open = this.#open.get(subjectOf(fault)) ?? [];
-    if (open.some((other) => isSame(other, fault))) return;
     const finding = { ...fault, serial: this.foundCount, repaired: false };
     this.foundCount += 1;
-    if (fault.what === "version") this.olderCount += 1;
     this.#open.set(subjectOf(fault), [...open, finding]);
     this.#findings.push(finding);
     if (this.#findings.length > 2 * FINDINGS_MAX) this.#findings = this.#findings.slice(-FINDINGS_MAX);
-    if (fault.what !== "version")
-      this.#alarms.raise("corrupt", keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
+    return finding;
   }
 
   /** Clears a fault, because the copy is repaired or no longer needed. */
@@ -95,7 +112,10 @@ export class CopyFaults {
   withPaths(alarm: Alarm): Alarm {
     if (alarm.kind !== "corrupt") return alarm;
     const paths = new Set<Path>();
-    for (const [fault] of this.#open.values()) if (fault?.path && paths.add(fault.path).size === ALARMS_MAX) break;
+    for (const faults of this.#open.values()) {
+      const path = faults.find((fault) => this.#alarms.isRaised("corrupt", keyOf(fault)))?.path;
+      if (path && paths.add(path).size === ALARMS_MAX) break;
+    }
     return { ...alarm, paths: [...paths] };
   }
 

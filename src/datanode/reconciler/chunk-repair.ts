@@ -9,7 +9,7 @@
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -23,6 +23,7 @@ import type { Workers } from "../../core/workers/workers.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
+import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
@@ -45,6 +46,7 @@ export interface ChunkRepairParts {
   readonly store: NodeStore;
   readonly replica: Replica;
   readonly chunks: ChunkStore;
+  readonly coordinator: Coordinator;
   readonly stripes: Stripes;
   readonly holders: Holders;
   readonly bulk: BulkClient;
@@ -94,7 +96,7 @@ export class ChunkRepair {
   }
 
   async #replace(chunk: ChunkId, tries: number): Promise<boolean> {
-    const { alarms, chunks, copyFaults, repairSpace, runtime, store } = this.#parts;
+    const { alarms, chunks, repairSpace, runtime, store } = this.#parts;
     if (await chunks.recheck(chunk, tries)) return !chunks.bad.has(chunk);
     const row = chunks.bad.neededRow(chunk);
     if (row === undefined) {
@@ -111,7 +113,7 @@ export class ChunkRepair {
         return true;
       }
       if (tries === 0 || (await this.#isNamed(row))) {
-        copyFaults.damaged({ ...faultOf(row), why: "no peer could provide an intact copy" });
+        await this.#reportUnfetched(row, bytes === "lost");
         this.#queue.worker.recordFailure(`no peer could provide an intact copy of chunk ${chunk}`);
         return false;
       }
@@ -124,6 +126,21 @@ export class ChunkRepair {
       runtime.log.warn("a chunk could not be repaired yet", { chunk, why: messageOf(error) });
       return false;
     }
+  }
+
+  /**
+   * A copy that has never arrived is an alarm only if no replica has it, and its file certainly still needs it. The head on this
+   * node cannot show that, because the others may have deleted the chunk after a write that this node has missed.
+   */
+  async #reportUnfetched(row: ChunkRow, isLost: boolean): Promise<void> {
+    const { chunks, coordinator, copyFaults } = this.#parts;
+    const { chunk, owner } = row;
+    const needsProof = isLost && !chunks.bad.isDamaged(chunk);
+    const head = needsProof ? await coordinator.settledHead(owner, "settle").catch(ignoreFailure) : undefined;
+    if (chunks.bad.neededRow(chunk) === undefined) return;
+    const fault = { ...faultOf(row), why: "no peer could provide an intact copy" };
+    if (chunks.bad.isDamaged(chunk) || (head !== undefined && ownedIn(owner, head)(chunk))) copyFaults.damaged(fault);
+    else copyFaults.missed(fault);
   }
 
   /** Whether the head of the owning file still names the chunk. Also true if the head cannot be read. */
@@ -223,7 +240,7 @@ export class ChunkRepair {
       // The head is stored anyway. Anti-entropy fetches the chunk when there is room again.
       if (codeOf(error) !== "STORAGE_FULL" || !this.#parts.repairSpace.isExhausted) throw error;
     });
-    if (taken === "unavailable" || taken === "lost") chunks.bad.add(wanted, "no peer could provide an intact copy");
+    if (taken === "unavailable" || taken === "lost") chunks.bad.add(wanted, "it is missing", { isExpected: true });
   }
 
   /**
@@ -267,7 +284,7 @@ export class ChunkRepair {
     if (!this.#isOurs(chunk) || chunks.isArriving(chunk) || chunks.isDoomed(wanted)) return;
     if (chunks.bad.has(chunk)) {
       // Register this file as an owner, so that the repair also adds its index row.
-      chunks.bad.add(wanted, "it is damaged or missing", { isExpected: this.#queue.has(chunk) });
+      chunks.bad.add(wanted, "it is damaged or missing", { isExpected: this.#queue.has(chunk) || !chunks.bad.isDamaged(chunk) });
       return;
     }
     const row = chunks.rowOf(wanted);

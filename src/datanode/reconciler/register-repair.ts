@@ -14,14 +14,14 @@
  */
 import { checksumOf } from "../../core/base/checksum.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore, StoredRow } from "../../core/datanode-ports.ts";
 import { CATCH_UP_GRACE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
-import { roleIn } from "../../core/register/holdings.ts";
+import { roleIn, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import { type Configuration, type Version, Want } from "../../core/wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -103,7 +103,7 @@ export class RegisterRepair {
     if ((await absenceHere(this.#parts, { path: this.#path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];
     await sleep(this.#parts.runtime.timers, CATCH_UP_GRACE_MS);
     if (!this.#isBehind(newer)) return [];
-    const fault = this.#raise("version", "another replica holds a newer value");
+    const fault = this.#missed("version", "another replica holds a newer value");
     await this.#parts.reconciler.takeFrom(newer.node, this.#path);
     return this.#unlessRepaired(fault, !this.#isBehind(newer));
   }
@@ -149,24 +149,30 @@ export class RegisterRepair {
   /**
    * Verifies and restores the inline bytes of all versions. Those of the current version arrive with the head, so if they are
    * missing, they were lost. Those of an earlier version may never have arrived, because a write needs only W replicas. That is a
-   * fault only if they cannot be fetched.
+   * fault only if they cannot be fetched, and an alarm only if no replica has them.
    */
   async #contents(): Promise<Unrepaired> {
     const current = readableHead(this.#accepted.head)?.current.operation.random;
     if (current === undefined) return [];
     const restored = this.#parts.reconciler.contents(this.#path, this.#configuration, this.#isJoining ? "damaged" : "all");
     const left: CopyFault[] = [];
-    for await (const { version, wasMissing, failure } of restored) {
+    for await (const { version, wasMissing, failure, isLost } of restored) {
       if (wasMissing && version.sizeBytes === 0) continue;
       const name = `@${version.version}`;
-      if (failure !== undefined) left.push(this.#raise("content", failure.message, name));
-      else {
-        if (!wasMissing || version.operation.random === current)
-          this.#raise("content", wasMissing ? MISSING_BYTES : BAD_BYTES, name);
+      const isDamaged = !wasMissing || version.operation.random === current || (isLost && (await this.#isKept(version)));
+      if (failure === undefined) {
+        if (isDamaged) this.#raise("content", wasMissing ? MISSING_BYTES : BAD_BYTES, name);
         this.#parts.copyFaults.repaired({ what: "content", path: this.#path, name });
-      }
+      } else if (isDamaged) left.push(this.#raise("content", failure.message, name));
+      else left.push(this.#missed("content", failure.message, name));
     }
     return left;
+  }
+
+  /** Whether the file certainly still has the version. The other replicas may have dropped it in a write that this one missed. */
+  async #isKept({ operation }: Version): Promise<boolean> {
+    const head = await this.#parts.coordinator.settledHead(this.#path, "settle").catch(ignoreFailure);
+    return head !== undefined && versionsOf(head).some((kept) => kept.operation.random === operation.random);
   }
 
   // -------------------------------------------------------------------------------------------------------- alarms
@@ -174,6 +180,12 @@ export class RegisterRepair {
   #raise(what: CopyFault["what"], why: string, name = ""): CopyFault {
     const fault = { what, path: this.#path, name, why };
     this.#parts.copyFaults.damaged(fault);
+    return fault;
+  }
+
+  #missed(what: CopyFault["what"], why: string, name = ""): CopyFault {
+    const fault = { what, path: this.#path, name, why };
+    this.#parts.copyFaults.missed(fault);
     return fault;
   }
 

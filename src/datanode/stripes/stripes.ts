@@ -111,9 +111,11 @@ export class Stripes {
     if (stripeRecords.of(chunk) === undefined) return;
     const fault = { what: "chunk", path: owner, name: chunk, why: "shards of it are damaged or missing" } as const;
     try {
-      await this.steps.check(chunk, true);
+      const failedCount = await this.steps.check(chunk, true);
       if (!this.#lacksShards(chunk)) return;
-      copyFaults.damaged(fault);
+      // A place may also be empty because its holder was down during the write.
+      if (failedCount > 0) copyFaults.damaged(fault);
+      else copyFaults.missed(fault);
       this.#reported.set(chunk, fault);
       await this.steps.take(chunk);
     } catch (error) {

@@ -63,6 +63,8 @@ export interface ClusterObserver {
   accepted?(diskId: string, map: ClusterMap): void;
   /** A DataNode ended because its disk was refused. */
   refused(host: DataHost): void;
+  /** A DataNode has raised the alarm `corrupt`. */
+  calledCorrupt?(host: string, words: string): void;
   /** A process ended with an error that must never occur. */
   fatal(host: string, error: unknown): void;
   readonly detection?: DetectionObserver;
@@ -554,6 +556,7 @@ export class SimCluster {
     const trace = this.#trace;
     const say = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
       if (trace.verbose) trace.say(`${host.name} says: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`);
+      if (fields?.kind === "corrupt" && message.startsWith("alarm:")) this.#observer.calledCorrupt?.(host.name, message);
     };
     const proc = new SimProcess({
       runtime: this.runtime,

@@ -18,6 +18,8 @@ import type { Violations } from "./violation.ts";
 
 /** After these, a SuperNode may have to recover its map, or may know an older one. */
 const MAP_LOSSES: readonly FaultKind[] = ["supernode-loss", "supernode-copy", "supernode-older"];
+/** These change stored bytes, lose them, or store wrong ones. */
+const DAMAGES: readonly FaultKind[] = ["bit-flip", "row-loss", "shard-loss", "lying-writer"];
 /** How often, and when, an operator checks whether a new SuperNode knows of earlier steps. */
 const LOOKS = 4;
 const LOOK_MS = 1_000;
@@ -100,6 +102,11 @@ export class Faults {
   /** Number of DataNodes that joined or were told to leave. If it is above 0, partitions move. */
   get moves(): number {
     return this.#disks.wipes + this.#members.joins + this.#departures.count;
+  }
+
+  /** Whether any content may have been damaged so far, or lost with a whole disk. */
+  get mayHaveDamaged(): boolean {
+    return this.#disks.lost > 0 || DAMAGES.some((kind) => this.#counts.has(kind));
   }
 
   /** Whether bytes of the disk were changed or lost. */

@@ -162,6 +162,12 @@ class Run {
         this.#faults.voters.voted();
       },
       refused: (host) => this.#faults.copied.refused(host),
+      calledCorrupt: (host, words) =>
+        this.#violations.check(
+          this.#faults.mayHaveDamaged,
+          "false-alarm",
+          () => `nothing was damaged, but ${host} logs ${words}`,
+        ),
       // Each new leader counts flaps from zero, so this check needs a single SuperNode.
       ...(!hasSeveral && { detection: new DetectionInvariants(this.#violations, this.#runtime.clock) }),
       fatal: (host, error) => this.#violations.found("bug", `${host} ended: ${messageOf(error)}`),

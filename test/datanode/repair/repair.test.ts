@@ -52,6 +52,19 @@ async function alarms(cluster: MemoryCluster, client: Client): Promise<readonly 
   return (await cluster.until(client.status())).alarms;
 }
 
+/** Removes a copy from all three disks while only dn-1 runs, and then starts the others. */
+function expectAlarmOnlyWhenLost(cluster: MemoryCluster, remove: (member: Member) => void): void {
+  const { members } = cluster;
+  for (const number of [2, 3]) cluster.crash(number);
+  for (const member of members) remove(member);
+  cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
+  expect(members[0].node.metrics()).toMatch(/^qdfs_unrepaired_copies 1$/m);
+  expect(members[0].node.metrics()).not.toContain('qdfs_alarms{kind="corrupt"} 1');
+  for (const number of [2, 3]) cluster.restart(number);
+  cluster.runtime.advance(SCRUB_PERIOD_MS);
+  expect(members[0].node.metrics()).toContain('qdfs_alarms{kind="corrupt"} 1');
+}
+
 describe("inline bytes", () => {
   test("that are damaged are found by the scrub and restored, in the current and in kept versions", async () => {
     const { cluster } = await made();
@@ -129,6 +142,12 @@ describe("inline bytes", () => {
     expect((await alarms(cluster, client)).join()).not.toContain("content of /x");
   });
 
+  test("that never arrived are no alarm while the others are away, but are one if nobody has them", async () => {
+    const { cluster } = await made();
+    const [oldest = ""] = randomsOf(cluster.member(1));
+    expectAlarmOnlyWhenLost(cluster, ({ store }) => store.rows.loseContent(PATH, oldest));
+  });
+
   test("that do not fit on the disk are an alarm until there is room", async () => {
     const { cluster, client } = await made();
     const { store } = cluster.member(1);
@@ -195,6 +214,14 @@ describe("chunks", () => {
     cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
     expect(whole(member, names)).toBe(true);
     expect([...member.files.quarantined()].sort()).toEqual([first, second].sort());
+  });
+
+  test("that never arrived are no alarm while the others are away, but are one if nobody has them", async () => {
+    const { cluster, names } = await chunked();
+    expectAlarmOnlyWhenLost(cluster, ({ store, files }) => {
+      store.loseChunk(names[0]);
+      void files.remove(names[0]);
+    });
   });
 
   test("in quarantine are not confirmed, not even after a restart, and are replaced when a peer is back", async () => {
