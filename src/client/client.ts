@@ -53,7 +53,7 @@ import { accounts } from "./admin/accounts.ts";
 import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { bucketNames } from "./admin/bucket-names.ts";
-import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
+import { command, leave, removeAccount, removeSuperNode, vacate } from "./admin/commands.ts";
 import { type ClockConfirmation, confirmClock } from "./admin/confirm-clock.ts";
 import { confirmRestore } from "./admin/confirm-restore.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
@@ -484,7 +484,7 @@ export class Client implements FileClient {
    */
   async vacate(request: VacateRequest): Promise<VacateReply> {
     requireMembersKnow(this.map, "replacement", "`qdfs replace` works");
-    return await command(this.#ports, (server, ticket) => server.vacate({ ...request, ticket }));
+    return await vacate(this.#ports, request);
   }
 
   /** `partitions`: also count the files of each partition. `peers`: also say how quickly the DataNodes answer each other. */

@@ -57,6 +57,32 @@ describe("a DataNode with shards", () => {
     expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
   });
 
+  test.each(["leave", "vacate"])("needs no consent to %s while the other DataNodes are still starting", async (call) => {
+    const { cluster, client } = await codedCluster(6);
+    for (const node of [1, 2, 3, 4]) cluster.crash(node);
+    cluster.runtime.advance(8_000);
+    cluster.restart(2);
+    const request = { ...leaving(1, LeaveStep.REMOVE_DEAD), nodes: [1], cancel: false };
+    const refusal = await cluster.until(cluster.superNode[call](request)).catch((error) => error);
+    expect(refusal.message).toContain("it is not known yet");
+    expect(refusal.message).not.toContain("--accept-loss");
+    const waiting = client[call](request);
+    cluster.runtime.advance(2_000);
+    for (const node of [3, 4]) cluster.restart(node);
+    expect(await cluster.until(waiting)).toMatchObject({ shardLoss: "" });
+    expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+  });
+
+  test("is not given up before a SuperNode that has just started knows which other DataNodes are lost", async () => {
+    const { cluster, client } = await codedCluster(6);
+    cluster.crash(1);
+    cluster.runtime.advance(8_000);
+    cluster.crashSuperNode();
+    for (const node of [2, 3]) cluster.crash(node);
+    cluster.restartSuperNode();
+    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow("large files may be lost");
+  });
+
   test("is given up as dead only with consent if stripes would have fewer than k shards", async () => {
     const { cluster, client } = await codedCluster(6);
     expect((await statusOf(cluster)).storage).toMatchObject({

@@ -2,11 +2,15 @@
  * An operator's commands that change the map. With several SuperNodes a command may be sent more than once, so it carries a
  * ticket (P46).
  */
+import { deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import { accountsIn } from "../../core/cluster/accounts.ts";
 import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
 import { superNodesOf, votersOf } from "../../core/cluster/map/supernodes.ts";
 import { formatTicket } from "../../core/cluster/ticket.ts";
+import { HEARTBEAT_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
 import {
   type Account,
@@ -15,6 +19,8 @@ import {
   type LeaveRequest,
   LeaveStep,
   Standing,
+  type VacateReply,
+  type VacateRequest,
 } from "../../core/wire/messages.ts";
 import type { SuperNodeRemoval } from "../admin-types.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -27,6 +33,7 @@ interface CommandPorts {
 }
 
 const ID_DIGITS = 16;
+const SAFETY_WAIT_MS = 30_000;
 
 /**
  * Sends an admin command to the leader. A leader may crash after executing the command but before replying, and its successor
@@ -58,8 +65,23 @@ export async function command<Answer>(
   }
 }
 
+/** Repeats a request that gives up DataNodes, while the leader does not know yet whether that loses data. */
+function whenSafetyIsKnown<Answer>({ runtime }: CommandPorts, ask: () => Promise<Answer>): Promise<Answer> {
+  const on = (error: unknown): boolean => detailsOf(error, "WRONG_STATE").isSafetyUnknown === true;
+  return retry({ limit: deadline(runtime.clock, SAFETY_WAIT_MS), on, between: () => sleep(runtime.timers, HEARTBEAT_MS) }, ask);
+}
+
+/** See Client.vacate. */
+export function vacate(ports: CommandPorts, request: VacateRequest): Promise<VacateReply> {
+  return whenSafetyIsKnown(ports, () => command(ports, (server, ticket) => server.vacate({ ...request, ticket })));
+}
+
 /** See Client.leave. */
-export async function leave(ports: CommandPorts, request: LeaveRequest): Promise<LeaveReply> {
+export function leave(ports: CommandPorts, request: LeaveRequest): Promise<LeaveReply> {
+  return whenSafetyIsKnown(ports, () => askToLeave(ports, request));
+}
+
+async function askToLeave(ports: CommandPorts, request: LeaveRequest): Promise<LeaveReply> {
   if (request.dryRun) return await ports.superNodes.call((server) => server.leave(request));
   const answerFrom = (before: ClusterMap, after: ClusterMap): LeaveReply | undefined => {
     const [was, is] = [before, after].map(({ nodes }) => nodes.find(({ number }) => number === request.node));

@@ -43,7 +43,8 @@ const BY_CODE = {
   // A move has written its target, but its source has changed since.
   VERSION_DIFFERS: { from: "string", to: "string" },
   // `lease` is "gone". `isSilent`: the leader cannot connect back to a SuperNode that wants to join.
-  WRONG_STATE: { lease: "string", isSilent: "boolean" },
+  // `isSafetyUnknown`: the leader does not know yet whether giving up a DataNode loses data.
+  WRONG_STATE: { lease: "string", isSilent: "boolean", isSafetyUnknown: "boolean" },
   // `lease` is "blocked" or "full". `claimed`: another client is moving the file.
   CONFLICT: { lease: "string", claimed: "boolean" },
   // `isKnown`: this client has reached the cluster before. `isUntrusted`: the server's certificate was rejected.

@@ -104,7 +104,7 @@ export class LeavingNodes {
       const plan = leavePlan(map, number, step);
       const node = requireMember(map, number);
       if (step === LeaveStep.REMOVE && storage.possibleHolders(map).has(number)) throw holdsShards(node);
-      const shardLoss = step === LeaveStep.REMOVE_DEAD ? storage.lossWithout(map, number) : "";
+      const shardLoss = step === LeaveStep.REMOVE_DEAD ? this.#shardLoss(map, [number], acceptLoss) : "";
       if (dryRun || plan.standing === standingOf(node)) return { map, plan, shardLoss };
       if (plan.standing === undefined) return { map: withNodeRemoved(map, node), plan, shardLoss };
       if (!acceptLoss) refuseLoss(map, [number], { losing: plan.losing.length, shardLoss });
@@ -123,17 +123,31 @@ export class LeavingNodes {
    * @throws QdfsError like withVacated and partitionsLosingWrites; WRONG_STATE: data may be lost, and that is not accepted
    */
   async vacate({ nodes, dryRun, acceptLoss, cancel }: VacateRequest): Promise<VacateReply> {
-    const { maps, storage } = this.#parts;
+    const { maps } = this.#parts;
     const numbers = [...new Set(nodes)];
     const { loss } = await maps.change((map) => {
       if (cancel) return { map: dryRun ? map : withoutVacated(map, numbers), loss: { losing: 0, shardLoss: "" } };
       const next = withVacated(map, numbers);
-      const shardLoss = numbers.map((number) => storage.lossWithout(map, number)).find((why) => why !== "") ?? "";
+      const shardLoss = this.#shardLoss(map, numbers, acceptLoss);
       const loss = { losing: partitionsLosingWrites(map, numbers), shardLoss };
       if (!dryRun && !acceptLoss) refuseLoss(map, numbers, loss);
       return { map: dryRun ? map : next, loss };
     });
     return loss;
+  }
+
+  /**
+   * Explains why large files may be lost without these DataNodes. Empty if they are safe.
+   * @throws QdfsError WRONG_STATE with the detail `isSafetyUnknown` if that is not known yet, and a decision depends on it
+   */
+  #shardLoss(map: ClusterMap, numbers: readonly NodeNumber[], acceptLoss: boolean): string {
+    const { storage } = this.#parts;
+    const loss = numbers.map((number) => storage.lossWithout(map, number)).find((why) => why !== "") ?? "";
+    const isDecided = acceptLoss || numbers.every((number) => standingOf(requireMember(map, number)) === Standing.DEAD);
+    const doubt = isDecided ? "" : storage.doubtAbout(map, loss);
+    if (doubt === "") return loss;
+    const what = `it is not known yet whether all large files are safe without ${andList(numbers.map(nodeName))}`;
+    throw new QdfsError("WRONG_STATE", `${what}, because ${doubt}. Try again in a minute`, { isSafetyUnknown: true });
   }
 
   #reply(transfers: readonly Transfer[], losing: readonly number[], remaining: readonly NodeNumber[]): LeaveReply {

@@ -7,6 +7,7 @@
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../core/cluster/capacity/storage-plan.ts";
@@ -18,6 +19,7 @@ import type { CatalogueTotals } from "../../core/supernode-ports.ts";
 import type {
   ClusterMap,
   HeartbeatRequest,
+  Node,
   SetStorageReply,
   SetStorageRequest,
   StorageStatus,
@@ -32,6 +34,8 @@ import { copyBytesOf, type HeartbeatLookup, storageStatus } from "../monitoring/
 const EVENTS_LOOK_MS = 1_000;
 /** A DataNode that is up gets a new map with one heartbeat, and reports under it with the next. */
 const REPORT_HEARTBEATS_MAX = 4;
+/** How long servers that start together may take to join, and to connect to each other. */
+const STARTING_MS = 10_000;
 
 export interface LiveStorageParts {
   readonly runtime: Runtime;
@@ -47,6 +51,8 @@ export class LiveStorage {
   readonly #parts: LiveStorageParts;
   /** All maps from this version on have the current erasure code and shard holders. */
   #sinceVersion: number;
+  /** The last start of this leader or of a DataNode, or the last return of a DataNode. */
+  #lastStart: { readonly atMs: number; readonly mapVersion: number };
   #isChanging = false;
   #isUnreadable = false;
   #lookedMs = Number.NEGATIVE_INFINITY;
@@ -54,6 +60,7 @@ export class LiveStorage {
   constructor(parts: LiveStorageParts) {
     this.#parts = parts;
     this.#sinceVersion = parts.maps.map.version;
+    this.#lastStart = { atMs: parts.runtime.clock.monotonicMs(), mapVersion: this.#sinceVersion };
   }
 
   /**
@@ -172,10 +179,29 @@ export class LiveStorage {
     return `in ${formatMany(losing.length, "partition")}, fewer than ${map.storage?.k} holders of shards are up`;
   }
 
+  /**
+   * Explains why a result of `lossWithout` cannot be trusted yet. Empty if it can. After a start, lost DataNodes may still
+   * count as up, and those that run may still count as down.
+   */
+  doubtAbout(map: ClusterMap, loss: string): string {
+    const { heard, runtime } = this.#parts;
+    if (this.status() === undefined) return "";
+    const isAwaited = ({ number }: Node): boolean => {
+      const heartbeat = heard(number)?.heartbeat;
+      const { unreadable = 0, mapVersion = 0 } = heartbeat?.storage ?? {};
+      return heartbeat === undefined || (unreadable > 0 && mapVersion < this.#lastStart.mapVersion);
+    };
+    const awaited = map.nodes.filter((node) => !isGone(node) && node.state !== NodeState.DOWN && isAwaited(node));
+    if (awaited.length > 0) return `there is no current report from ${andList(awaited.map(({ number }) => nodeName(number)))}`;
+    return loss !== "" && runtime.clock.monotonicMs() - this.#lastStart.atMs < STARTING_MS ? "servers have just started" : "";
+  }
+
   /** Called after a new map was committed. */
   changed(before: ClusterMap): void {
-    const { events, maps } = this.#parts;
-    const { storage, version } = maps.map;
+    const { events, maps, runtime } = this.#parts;
+    const { nodes, storage, version } = maps.map;
+    if (nodes.some((node) => hasReturned(node, before)))
+      this.#lastStart = { atMs: runtime.clock.monotonicMs(), mapVersion: version };
     if (storage !== before.storage) this.#sinceVersion = version;
     const [from, to] = [formatCode(before.storage), formatCode(storage)];
     if (from === to) return;
@@ -199,4 +225,10 @@ export class LiveStorage {
     this.#isChanging = false;
     events.record("storage-changed", 0, `everything is stored as ${formatCode(maps.map.storage)}`);
   }
+}
+
+function hasReturned(node: Node, before: ClusterMap): boolean {
+  const was = before.nodes.find(({ number }) => number === node.number);
+  if (was === undefined || node.state === NodeState.DOWN) return false;
+  return was.state === NodeState.DOWN || was.run?.id !== node.run?.id;
 }
