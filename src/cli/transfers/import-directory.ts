@@ -8,6 +8,7 @@ import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import { canHoldBytes } from "../../core/doctor/storage.ts";
+import { LEVEL_NOTICE } from "../../frontends/buckets/leading-slashes.ts";
 import { author } from "../../host/local/author.ts";
 import { asLocalFailure } from "../../host/local/local-failure.ts";
 import type { Services } from "../../host/minio/bucket-services.ts";
@@ -41,6 +42,7 @@ export async function previewDirectory(output: Output, options: DirectoryImport)
     const neededBytes = spaceFor(totalsOf(survey));
     const text = `this would copy ${formatContents(survey)}. Each replica needs about ${formatSize(neededBytes)}`;
     output.row({ event: "done", dryRun: true, ...totalsOf(survey), neededBytes, leftOut: move.obstacles }, text);
+    if (survey.buckets.length > 0) output.notice(LEVEL_NOTICE);
     move.requireNoObstacles();
   });
 }

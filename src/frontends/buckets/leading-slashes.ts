@@ -92,6 +92,17 @@ export async function tryLevelForSlashes(client: Client, say: (text: string) => 
   }
 }
 
+/** Announces in a dry run that `createForMinio` would raise the store level. */
+export async function previewForMinio(
+  client: Client,
+  buckets: Buckets,
+  name: string,
+  say: (text: string) => void,
+): Promise<void> {
+  if (hasFeature(client.map, "leadingSlashes") || !isBucketName(name) || isViewName(name)) return;
+  if ((await buckets.requireCurrent(name).catch(ignoring("NoSuchBucket"))) === undefined) say(LEVEL_NOTICE);
+}
+
 /** Creates the bucket that receives a bucket of MinIO. An existing bucket stays as it is, because programs may rely on it. */
 export async function createForMinio(
   { client, buckets, by }: { readonly client: Client; readonly buckets: Buckets; readonly by: string },
@@ -107,8 +118,12 @@ export async function createForMinio(
   const obstacle = existing === undefined ? await tryLevelForSlashes(client, say) : "it existed before";
   if (obstacle === undefined)
     return await buckets.create(name, by, false, { dropsLeadingSlashes: true }).catch(ignoring("BucketAlreadyOwnedByYou"));
+  say(keptSlashesNotice(name, obstacle));
+}
+
+export function keptSlashesNotice(name: string, obstacle: string): string {
   const command = shellCommand`qdfs bucket set ${name} --leading-slashes drop`;
-  say(`unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`);
+  return `unlike MinIO, the bucket ${name} keeps the leading slashes of keys (${obstacle}). To change that: ${command}`;
 }
 
 function ignoring(code: BucketError["code"]): (error: unknown) => undefined {

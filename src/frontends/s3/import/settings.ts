@@ -14,7 +14,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { withQuota } from "../../buckets/bucket-sizes.ts";
 import { Buckets } from "../../buckets/buckets.ts";
-import { createForMinio } from "../../buckets/leading-slashes.ts";
+import { createForMinio, previewForMinio } from "../../buckets/leading-slashes.ts";
 import { keepUploadsPrivate } from "../../buckets/minio-acls.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
 import type { Caller } from "../../iam/policy/decide.ts";
@@ -186,8 +186,8 @@ export class SettingsImport {
       throw new QdfsError("BAD_USAGE", "a policy, a quota and the tags of a bucket can be kept only from a bucket to a bucket");
     this.#versioning = (await this.#read("versioning", () => remote.setting("versioning")))?.textOf("Status");
     const hasVersions = this.#versioning === "Enabled" || this.#versioning === "Suspended";
-    if (dryRun) return hasVersions;
     if (remote.isMinio && this.#isWholeBucket()) await this.#createForMinio();
+    if (dryRun) return hasVersions;
     if (keep.times) await this.#prepareForTimes(hasVersions);
     if (!hasVersions) return false;
     const bucket = await this.#bucket();
@@ -203,8 +203,9 @@ export class SettingsImport {
   }
 
   async #createForMinio(): Promise<void> {
-    const { client, directory, by, onNotice } = this.#parts;
-    await createForMinio({ client, buckets: this.#buckets, by }, directory.slice(1), (text) => onNotice?.(text));
+    const { client, directory, dryRun, by, onNotice = () => {} } = this.#parts;
+    if (dryRun) await previewForMinio(client, this.#buckets, directory.slice(1), onNotice);
+    else await createForMinio({ client, buckets: this.#buckets, by }, directory.slice(1), onNotice);
   }
 
   #isWholeBucket(): boolean {

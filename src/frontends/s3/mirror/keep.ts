@@ -6,7 +6,7 @@ import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
 import { Windows } from "../../buckets/windows.ts";
-import type { BeginOptions } from "./begin.ts";
+import { type BeginOptions, serviceOf } from "./begin.ts";
 import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 export const KEEP_DEFAULT_MS = 30 * DAY_MS;
@@ -53,8 +53,7 @@ export async function applyKeep(parts: MirrorParts, { keepMs, beginsAgain, say }
  * Whether other buckets of the source are mirrored here since release 0.3.0, to which the cluster can still go back. A new bucket
  * at that source must not raise the store level, because no operator of this cluster has asked for anything new.
  */
-async function joinsOlderMirror({ client, source }: MirrorParts, buckets: Buckets): Promise<boolean> {
-  if (hasFeature(client.map, "mirrorKeep")) return false;
-  const service = source.address.slice(0, source.address.lastIndexOf("/") + 1);
-  return (await buckets.list()).some(({ copyOf, keep }) => keep === undefined && copyOf?.startsWith(service));
+async function joinsOlderMirror(parts: MirrorParts, buckets: Buckets): Promise<boolean> {
+  if (hasFeature(parts.client.map, "mirrorKeep")) return false;
+  return (await buckets.list()).some(({ copyOf, keep }) => keep === undefined && copyOf?.startsWith(serviceOf(parts)));
 }

@@ -45,6 +45,19 @@ test("a mirror of MinIO creates its bucket with the setting", async () => {
   expect(await drops(site)).toBe(true);
 });
 
+test.each([false, true])(
+  "a new bucket of an older mirror raises the store level only if it is named: %p",
+  async (beginsAgain) => {
+    const site = await openSite();
+    Object.assign(site.source, { isMinio: true, hasFeed: false });
+    await site.until(site.buckets.create("older", "", false, { copyOf: site.source.address.replace(BUCKET, "older") }));
+    const { client } = await site.start({ beginsAgain });
+    site.wait(10_000);
+    expect(await site.status()).toBeDefined();
+    expect([await drops(site), client.map.storeLevel === 5]).toEqual([beginsAgain, beginsAgain]);
+  },
+);
+
 test.each([
   [{}, true],
   [{ dryRun: true }, false],
@@ -52,7 +65,11 @@ test.each([
 ])("an import from MinIO with %j turns the setting on: %p", async (options, isOn) => {
   const site = await openSite();
   const said = await importFromMinio(site, options);
-  expect([await drops(site), said.includes(LEVEL_NOTICE), site.client.map.storeLevel === 5]).toEqual([isOn, isOn, isOn]);
+  expect([await drops(site), said.includes(LEVEL_NOTICE), site.client.map.storeLevel === 5]).toEqual([
+    isOn,
+    isOn || "dryRun" in options,
+    isOn,
+  ]);
 });
 
 test("while a server is too old, an import copies the objects and says how to turn the setting on later", async () => {
