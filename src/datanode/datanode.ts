@@ -64,7 +64,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.chunks = chunks;
     this.stripes = this.#parts.stripes;
     const { bulk } = this.stripes;
-    this.bulk = { ...bulk, putChunk: (...put) => this.#parts.garbage.autoPurge.admit(() => bulk.putChunk(...put)) };
+    this.bulk = { ...bulk, putChunk: (...put) => this.#parts.garbage.autoPurge.admit(put[0], () => bulk.putChunk(...put)) };
     this.repairs = repairs;
     this.workers = this.#parts.workers;
     maps.watch((map, before) => {

@@ -1995,6 +1995,8 @@ export interface Garbage {
   readonly uploadBytes: number;
   /** How far back the trash is complete, if automatic purging has made that less than its setting; otherwise 0. */
   readonly trashReachMs?: number;
+  /** orphans and uploads have not been counted completely since the start */
+  readonly isCounting?: boolean;
 }
 
 /** A problem on a node. There is at most one alarm per kind. It disappears with the next heartbeat after the repair. */

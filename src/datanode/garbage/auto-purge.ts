@@ -7,29 +7,27 @@
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
 import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import { type Candidate, CandidateScan, type ScanParts, type Target } from "./candidate-scan.ts";
+import { type Candidate, CandidateScan, isStored, type ScanParts, type Target } from "./candidate-scan.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
+import { Obstacles } from "./obstacles.ts";
+import { COLLECT_MS, PurgedSpace } from "./purged-space.ts";
 import { UndeliveredChanges } from "./undelivered.ts";
 
 const BATCH_MAX = 256;
 const PURGES_AT_ONCE = 16;
-/** Space counts as being freed for this long after it was due. After that, something else is purged in its place. */
-const RELEASE_MS = 15_000;
-/**
- * If a purged version stays for its downloads longer than a writer waits, another one is purged in its place. This is done for
- * only so many, because the others may stay just as long, and the whole trash would then be purged in vain.
- */
-const LATE_REPLACED_MAX = 2;
-/** The time in which the stores usually delete released chunks, and their holders the shards. */
-const COLLECT_MS = 1_500;
+/** How long a chunk waits for a scan if the previous scan has found nothing, and how many waiting chunks are remembered. */
+const SCAN_WAIT = { msMax: 5_000, chunksMax: 4_096 };
+const PAUSE_AFTER_FAILURE_MS = 1_000;
 /** Some file systems, such as ZFS and Btrfs, take up to this long to report the space of deleted files as free. */
 const REPORTED_MS = 30_000;
 /** The pause after a scan that has left nothing to do: at least `msMin`, and `factor` times as long as the scan took. */
@@ -44,23 +42,19 @@ export interface AutoPurgeParts extends ScanParts {
   readonly files: ChunkFiles;
 }
 
-/** A candidate whose chunks or shards are about to be deleted. `untilMs` is monotonic. */
-interface Leaving {
-  readonly candidate: Candidate;
-  readonly untilMs: number;
-  /** False if its coordinator had nothing to drop, probably because another DataNode has asked first. */
-  readonly isPurged: boolean;
-  /** When the grace for its downloads ends (monotonic). */
-  readonly dueMs: number;
-}
-
 export class AutoPurge {
   readonly #parts: AutoPurgeParts;
   readonly #worker: Worker;
   readonly #dropped: DroppedChunks;
   /** What is left of the last scan, oldest first. */
   #candidates: Candidate[] = [];
-  #leaving: Leaving[] = [];
+  readonly #purged: PurgedSpace;
+  readonly #obstacles: Obstacles;
+  /** If the last scan was incomplete: the DataNodes that did not answer at its start or its end. */
+  #missedNodes: readonly NodeNumber[] | undefined;
+  /** Since when each chunk has waited for a scan, and when a scan last ended or proved needless (monotonic). */
+  readonly #waitingSinceMs = new BoundedCache<string, number>(SCAN_WAIT.chunksMax);
+  #searchedMs = Number.NEGATIVE_INFINITY;
   #scan = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, hasPurged: false, canShrink: false };
   /** The usable size of the disk before the latest purges. */
   #before = { usableBytes: 0, untilMs: 0 };
@@ -74,6 +68,8 @@ export class AutoPurge {
   constructor(parts: AutoPurgeParts) {
     this.#parts = parts;
     this.#dropped = new DroppedChunks(parts);
+    this.#purged = new PurgedSpace(parts);
+    this.#obstacles = new Obstacles(parts);
     const step = async (): Promise<boolean> => (await this.#round().catch((error) => this.#worker.recordOrThrow(error))) ?? false;
     this.#worker = parts.workers.add({ name: "auto-purge", unit: "versions", step });
   }
@@ -97,37 +93,67 @@ export class AutoPurge {
     return reachMs < tombstoneGraceMs(maps.map.policy) ? reachMs : 0;
   }
 
-  /** Whether space is known to become free within the time for which a writer waits. */
+  /** Whether enough space for new chunks is known to become free within the time for which a writer waits. */
   get isFreeing(): boolean {
-    const { maps, release, store } = this.#parts;
-    if (!maps.map.policy.autoPurge) return false;
-    const limitMs = this.#nowMs + FREEING_WAIT_MS;
-    if (this.#isPurging || this.#leaving.some(({ isPurged, dueMs }) => isPurged && dueMs <= limitMs)) return true;
+    if (!this.#parts.maps.map.policy.autoPurge) return false;
+    if (this.#isPurging) return true;
+    let { spareBytes } = this.#space();
+    for (const sizeBytes of this.#sizesFreedBy(this.#nowMs + FREEING_WAIT_MS)) {
+      spareBytes += sizeBytes;
+      if (spareBytes >= 0) return true;
+    }
+    return false;
+  }
+
+  /** A purged version may be counted twice, because its chunks are also released. That errs on the side of waiting. */
+  *#sizesFreedBy(limitMs: number): Generator<number, undefined> {
+    const { release, store } = this.#parts;
+    yield* this.#purged.sizesFreedBy(limitMs);
+    yield* this.#dropped.sizesFreedBy(limitMs);
+    yield* release.sizesFreedBy(limitMs);
+    if (!this.#isLowOnBytes && !this.#isLowOnInodes) return; // no further candidate will be purged
     const takesSmall = this.#isLowOnBytes && !store.needsRewrite();
-    const isSoon = ({ sample, dueMs }: Candidate): boolean => (sample === undefined ? takesSmall : dueMs <= limitMs);
-    return release.hasScheduled(limitMs) || this.#dropped.nextDueMs <= limitMs || this.#candidates.some(isSoon);
+    for (const candidate of this.#candidates) {
+      const isSoon = candidate.sample === undefined ? takesSmall : candidate.dueMs <= limitMs;
+      if (isSoon && !this.#obstacles.blocks(candidate)) yield candidate.sizeBytes;
+    }
+  }
+
+  /** Whether a chunk should wait for space, or for a scan that may find some. It waits for only one scan that finds nothing. */
+  #shouldWait(chunk: string): boolean {
+    if (this.isFreeing) {
+      this.#waitingSinceMs.set(chunk, this.#nowMs);
+      return true;
+    }
+    const hasUnusedCandidates = this.#candidates.length > 0 && !this.#isLowOnBytes;
+    const mayFindMore = this.#scan.hasPurged || hasUnusedCandidates || this.#hasRested(REST_WHILE_WRITES_WAIT);
+    const sinceMs = this.#waitingSinceMs.get(chunk) ?? (mayFindMore ? this.#nowMs : undefined);
+    if (sinceMs === undefined) return false;
+    this.#waitingSinceMs.set(chunk, sinceMs);
+    return this.#searchedMs <= sinceMs && this.#nowMs - sinceMs < (this.#scan.hasPurged ? FREEING_WAIT_MS / 2 : SCAN_WAIT.msMax);
   }
 
   /**
    * Runs the write of a chunk or shard, unless the disk is nearly full and space may be about to become free.
    * @throws QdfsError OVERLOADED with `isFreeing`: the writer should try again; and what `write` throws
    */
-  async admit<Result>(write: () => Promise<Result>): Promise<Result> {
+  async admit<Result>(chunk: string, write: () => Promise<Result>): Promise<Result> {
     const { chunks, files, maps } = this.#parts;
     const { autoPurge, chunkSizeBytes } = maps.map.policy;
     if (!autoPurge) return await write();
     const { spareBytes, lowBytes, tightBytes } = this.#space();
-    const mayFree = (): boolean => this.isFreeing || this.#hasRested(REST_WHILE_WRITES_WAIT);
-    if (spareBytes < Math.min(lowBytes, tightBytes + chunks.inFlight * chunkSizeBytes) && mayFree()) throw this.#busy();
+    if (spareBytes < Math.min(lowBytes, tightBytes + chunks.inFlight * chunkSizeBytes) && this.#shouldWait(chunk))
+      throw this.#busy();
     try {
       return await write();
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
+      await this.#parts.release.estimate();
       const leftBytes = this.#space().spareBytes;
       const inodes = files.inodes();
       const hasRoom = leftBytes >= 0 && inodes.free >= FREE_INODES_MIN;
       const isLow = leftBytes < lowBytes || inodes.free < inodeGoalOf(inodes).low;
-      throw (this.#wasFull && hasRoom) || (isLow && mayFree()) ? this.#busy() : error;
+      throw (this.#wasFull && hasRoom) || (isLow && this.#shouldWait(chunk)) ? this.#busy() : error;
     }
   }
 
@@ -158,49 +184,45 @@ export class AutoPurge {
 
   /** How much has to be purged, beyond what is already being freed. */
   #missing(): { readonly bytes: number; readonly inodes: number } {
-    this.#leaving = this.#leaving.filter(({ candidate, untilMs }) => this.#nowMs < untilMs && this.#isStored(candidate));
-    const late = this.#leaving.filter(({ dueMs }) => dueMs > this.#nowMs + FREEING_WAIT_MS);
-    const replaced = late.sort((a, b) => b.candidate.sizeBytes - a.candidate.sizeBytes).slice(0, LATE_REPLACED_MAX);
-    const counted = this.#leaving.filter((leaving) => !replaced.includes(leaving));
+    const counted = this.#purged.counted({ isTight: this.#isTight });
     return { bytes: this.#missingBytes(counted), inodes: this.#missingInodes(counted) };
   }
 
-  #missingInodes(counted: readonly Leaving[]): number {
+  #missingInodes(counted: readonly Candidate[]): number {
     const inodes = this.#parts.files.inodes();
     const { low, goal } = inodeGoalOf(inodes);
-    const expected = counted.reduce((sum, { candidate }) => sum + candidate.inodes, inodes.free);
+    const expected = counted.reduce((sum, candidate) => sum + candidate.inodes, inodes.free);
     this.#isLowOnInodes = expected < (this.#isLowOnInodes ? goal : low);
     return this.#isLowOnInodes ? goal - expected : 0;
   }
 
-  #missingBytes(counted: readonly Leaving[]): number {
+  #missingBytes(counted: readonly Candidate[]): number {
     const { usableBytes, spareBytes, lowBytes, goalBytes } = this.#space();
     const isRecent = this.#nowMs < this.#before.untilMs;
     const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
-    const expectedBytes = counted.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
+    const expectedBytes = counted.reduce((sum, candidate) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
     this.#isLowOnBytes = expectedBytes < (this.#isLowOnBytes ? goalBytes : lowBytes);
     if (this.#isLowOnBytes && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
     return this.#isLowOnBytes ? goalBytes - expectedBytes : 0;
   }
 
-  #isStored({ sample }: Candidate): boolean {
-    const { store } = this.#parts;
-    return sample === undefined || store.rowsOfChunk(sample).length > 0 || store.shardBytes(sample) !== undefined;
-  }
-
   /** Resolves with true if the next round should follow at once. */
   async #round(): Promise<boolean> {
     if (!this.#parts.maps.map.policy.autoPurge) return false;
+    await this.#purged.checkOverdue();
     if (this.#missing().bytes > 0 && (await this.#shrink())) return true;
     const { bytes, inodes } = this.#missing();
     if (bytes === 0 && inodes === 0) {
+      // A scan also collects the chunks whose release was lost.
+      if ((this.#hasWaitingWriter || this.#purged.has("overdue")) && this.#isScanDue) await this.#findCandidates();
+      if (!this.#purged.has("unsure")) this.#searchedMs = this.#nowMs;
       this.#hasWaitingWriter = false;
       return false;
     }
     if (await this.#releaseDropped()) return true;
-    const isUsedUp = this.#scan.hasPurged && this.#candidates.length === 0;
-    if (isUsedUp || this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST)) await this.#findCandidates();
-    const batch = this.#takeBatch();
+    if (this.#isScanDue) await this.#findCandidates();
+    if (this.#isScanOutdated || (this.#missedNodes !== undefined && this.#waitsForObstacle())) return false;
+    const batch = this.#nextBatch();
     if (batch.length === 0) return false;
     this.#isPurging = true;
     try {
@@ -209,6 +231,26 @@ export class AutoPurge {
       this.#isPurging = false;
     }
     return true;
+  }
+
+  get #isScanDue(): boolean {
+    const isUsedUp = this.#scan.hasPurged && this.#candidates.length === 0;
+    return isUsedUp || this.#isScanOutdated || this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST);
+  }
+
+  /** Whether a DataNode is back without which the last scan may have missed the oldest candidates. */
+  get #isScanOutdated(): boolean {
+    return this.#missedNodes?.some((node) => !this.#doubtfulNodes().includes(node)) ?? false;
+  }
+
+  #doubtfulNodes(): NodeNumber[] {
+    const { maps, peers } = this.#parts;
+    return maps.map.nodes.map(({ number }) => number).filter((node) => peers.doubtful(node));
+  }
+
+  /** Whether to wait for older candidates that are out of reach, instead of purging newer ones. Writes matter more than that. */
+  #waitsForObstacle(): boolean {
+    return this.#obstacles.meet() && !this.#isTight;
   }
 
   /** Returns the database's free pages to the disk. True if that is making progress, and has not ended yet. */
@@ -235,7 +277,9 @@ export class AutoPurge {
     const answers = await Promise.all(
       nodes.map(({ number }) => peers.call(number, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure)),
     );
-    if (!answers.some((answer) => answer?.reclaimed?.count) && !release.hasScheduled(this.#nowMs + COLLECT_MS / 4)) return false;
+    await release.estimate();
+    if (!answers.some((answer) => answer?.reclaimed?.count) && release.sizesFreedBy(this.#nowMs + COLLECT_MS / 4).next().done)
+      return false;
     await this.#worker.pause(maps.map.storage ? COLLECT_MS : COLLECT_MS / 3);
     return answers.some((answer) => answer?.reclaimed?.count);
   }
@@ -243,6 +287,7 @@ export class AutoPurge {
   async #findCandidates(): Promise<void> {
     const { store } = this.#parts;
     const beganMs = this.#nowMs;
+    const doubtful = this.#doubtfulNodes();
     const [large, small] = [new CandidateScan(this.#parts, this.#worker), new CandidateScan(this.#parts, this.#worker)];
     const databaseBytes = databaseBytesOf(store);
     const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
@@ -250,10 +295,14 @@ export class AutoPurge {
       this.#dropped.beginScan({ isFull: this.#wasFull || this.#hasWaitingWriter });
       await large.chunks(this.#dropped);
       await large.shards();
-      if (this.#isLowOnBytes && databaseBytes >= smallBytesMin) await small.smallFiles();
+      const lacksOnlyInodes = this.#isLowOnInodes && !this.#isLowOnBytes;
+      if (!lacksOnlyInodes && databaseBytes >= smallBytesMin) await small.smallFiles();
       const found = [...large.candidates, ...(small.totalBytes >= smallBytesMin ? small.candidates : [])];
       this.#candidates = found.sort((a, b) => a.replacedAtMs - b.replacedAtMs);
+      this.#missedNodes = large.isComplete && small.isComplete ? undefined : [...doubtful, ...this.#doubtfulNodes()];
     } finally {
+      this.#dropped.endScan();
+      this.#searchedMs = this.#nowMs;
       const canShrink = databaseBytes - small.totalBytes < FREE_BYTES_MIN / 2;
       this.#scan = { endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs, hasPurged: false, canShrink };
       this.#hasWaitingWriter = false;
@@ -268,8 +317,8 @@ export class AutoPurge {
     return Math.max(this.#space().lowBytes / 8, FREE_BYTES_MIN / 4);
   }
 
-  /** Removes the oldest candidates that free enough space from the list, and returns them. */
-  #takeBatch(): readonly Candidate[] {
+  /** The oldest candidates that free enough space. They stay in the list until they are purged. */
+  #nextBatch(): readonly Candidate[] {
     const { spareBytes, tightBytes } = this.#space();
     const { store } = this.#parts;
     const missing = { ...this.#missing() };
@@ -277,46 +326,55 @@ export class AutoPurge {
     const shrinks = !store.needsRewrite() || (this.#scan.canShrink && spareBytes < tightBytes);
     let missingPagesBytes = shrinks ? Number.POSITIVE_INFINITY : this.#poolBytes - store.reusableBytes();
     const batch: Candidate[] = [];
-    const left: Candidate[] = [];
     for (const candidate of this.#candidates) {
       const isSmall = candidate.sample === undefined;
       const isNeeded = isSmall ? missing.bytes > 0 && missingPagesBytes > 0 : missing.bytes > 0 || missing.inodes > 0;
-      if (!isNeeded || batch.length >= BATCH_MAX || candidate.dueMs > this.#nowMs) left.push(candidate);
-      else if (this.#isStored(candidate)) {
-        batch.push(candidate);
-        if (isSmall) missingPagesBytes -= candidate.sizeBytes;
-        if (!isSmall || shrinks) missing.bytes -= candidate.sizeBytes;
-        missing.inodes -= candidate.inodes;
-      }
+      if (!isNeeded || batch.length >= BATCH_MAX || candidate.dueMs > this.#nowMs) continue;
+      if (!this.#obstacles.blocks(candidate)) batch.push(candidate);
+      else if (!this.#waitsForObstacle()) continue;
+      if (isSmall) missingPagesBytes -= candidate.sizeBytes;
+      if (!isSmall || shrinks) missing.bytes -= candidate.sizeBytes;
+      missing.inodes -= candidate.inodes;
     }
-    this.#candidates = left;
     return batch;
   }
 
+  /** A purge that fails may still take effect. So its candidate keeps its place, and no newer one is taken instead. */
   async #purgeBatch(batch: readonly Candidate[]): Promise<void> {
     const { replica, runtime, store } = this.#parts;
     const undelivered = new UndeliveredChanges(this.#parts);
+    const finished = new Set<Candidate>();
     let purgedThroughMs = 0;
     await forEachConcurrently(batch, PURGES_AT_ONCE, async (candidate) => {
-      for (const { path, successor } of candidate.targets) if (await undelivered.has(path, successor)) return;
-      let [isPurged, afterMs] = [false, 0];
-      for (const target of candidate.targets) {
-        const purged = this.#worker.isStopped ? undefined : await this.#purge(target);
-        if (purged === undefined) return;
-        this.#worker.advance(purged.count);
-        isPurged ||= purged.count > 0;
-        afterMs = Math.max(afterMs, purged.afterMs);
-      }
+      if (this.#worker.isStopped || this.#obstacles.blocks(candidate)) return;
+      const isPurged = await this.#purgeCandidate(candidate, undelivered).catch(ignoreFailure);
+      if (isPurged === undefined) return this.#obstacles.noteFailure(candidate);
+      finished.add(candidate);
       if (isPurged) purgedThroughMs = Math.max(purgedThroughMs, Math.min(candidate.replacedAtMs, runtime.clock.wallMs()));
-      if (candidate.sample === undefined) return;
-      const dueMs = this.#nowMs + afterMs;
-      this.#leaving.push({ candidate, isPurged, dueMs, untilMs: dueMs + (isPurged ? RELEASE_MS : COLLECT_MS) });
     });
+    this.#candidates = this.#candidates.filter((candidate) => !finished.has(candidate));
+    if (finished.size < batch.length) await this.#worker.pause(PAUSE_AFTER_FAILURE_MS);
     if (purgedThroughMs === 0) return;
     this.#scan.hasPurged = true;
     // This commit also deletes the bytes of the small files (P23).
     await replica.write({ purgedThroughMs: Math.max(Math.floor(purgedThroughMs), store.diskState.purgedThroughMs ?? 0) });
     if (batch.some(({ sample }) => sample === undefined)) await this.#shrink();
+  }
+
+  /** Whether a version was dropped. Undefined if a coordinator has failed. @throws as UndeliveredChanges.has */
+  async #purgeCandidate(candidate: Candidate, undelivered: UndeliveredChanges): Promise<boolean | undefined> {
+    if (!isStored(this.#parts, candidate)) return false;
+    for (const { path, successor } of candidate.targets) if (await undelivered.has(path, successor)) return false;
+    let [isPurged, afterMs] = [false, 0];
+    for (const target of candidate.targets) {
+      const purged = this.#worker.isStopped ? undefined : await this.#purge(target);
+      if (purged === undefined) return undefined;
+      this.#worker.advance(purged.count);
+      isPurged ||= purged.count > 0;
+      afterMs = Math.max(afterMs, purged.afterMs);
+    }
+    if (candidate.sample !== undefined) this.#purged.add(candidate, isPurged ? "purged" : "unsure", afterMs);
+    return isPurged;
   }
 
   /** Asks the file's replicas in turn, its home first. Undefined if none of them could coordinate the purge. */

@@ -40,6 +40,8 @@ export interface Target extends OldVersion {
 
 /** Space on this disk that becomes free once all targets are purged. There are several if files share chunks. */
 export interface Candidate extends Pick<Target, "replacedAtMs" | "dueMs"> {
+  /** Identifies the candidate across scans. */
+  readonly key: string;
   readonly targets: readonly Target[];
   /** The name of one of the chunks or shards. Undefined if the bytes are in the database. */
   readonly sample: string | undefined;
@@ -64,6 +66,8 @@ export class CandidateScan {
   #found = new Map<string, Candidate>();
   /** The size of all candidates, including those that are too young to be returned. */
   totalBytes = 0;
+  /** False if something could not be examined, so that older candidates may be missing. */
+  isComplete = true;
 
   constructor(parts: ScanParts, worker: Worker) {
     this.#parts = parts;
@@ -99,18 +103,11 @@ export class CandidateScan {
 
   /** Scans the shards. Only the replicas of a shard's chunk know its owners. */
   async shards(): Promise<void> {
-    const { maps, peers } = this.#parts;
-    const replicaFor = (chunk: ChunkId): NodeNumber | undefined => {
-      const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
-      // A shard is deleted only if all replicas agree (P42). While one is away, a purge would free nothing.
-      return replicas.some((node) => peers.doubtful(node)) ? undefined : peers.inOrder(replicas)[0];
-    };
     for await (const page of shardPages(this.#parts, this.#paging)) {
-      for (const [node, shards] of Map.groupBy(page, ({ shard }) => replicaFor(chunkOfShard(shard)))) {
-        if (node === undefined) continue;
-        const reclaim = { ownersOf: [...new Set(shards.map(({ shard }) => chunkOfShard(shard)))] };
-        const answer = await peers.call(node, 0, { reclaim }, CONTROL_CALL_MS).catch(ignoreFailure);
-        const rows = Map.groupBy(answer?.reclaimed?.owners ?? [], ({ chunk }) => chunk);
+      for (const [node, shards] of Map.groupBy(page, ({ shard }) => replicaToAsk(this.#parts, chunkOfShard(shard)))) {
+        const owners = await ownersAt(this.#parts, node, [...new Set(shards.map(({ shard }) => chunkOfShard(shard)))]);
+        this.isComplete &&= owners !== undefined;
+        const rows = Map.groupBy(owners ?? [], ({ chunk }) => chunk);
         await this.#each(shards, async ({ shard, sizeBytes }) => {
           this.#add((await this.#targetsOf(rows.get(chunkOfShard(shard)) ?? [])) ?? [], shard, sizeBytes);
         });
@@ -139,13 +136,23 @@ export class CandidateScan {
 
   /** An item that cannot be examined now is not purged. The pause lets requests of clients in. */
   async #each<Item>(items: Iterable<Item>, work: (item: Item) => Promise<void>): Promise<void> {
-    await forEachConcurrently(items, OWNERS_AT_ONCE, (item) => work(item).catch(ignoreFailure));
+    await forEachConcurrently(items, OWNERS_AT_ONCE, (item) =>
+      work(item).catch((error: unknown) => {
+        ignoreFailure(error);
+        this.isComplete = false;
+      }),
+    );
     await this.#worker.pause(1);
   }
 
   /** Undefined if none of the register's replicas answers. */
   #owner(name: Path): Promise<Owner | undefined> {
-    const owner = this.#owners.get(name) ?? anyHead(this.#parts, name).then((head) => head && ownerOf(name, head));
+    const owner =
+      this.#owners.get(name) ??
+      anyHead(this.#parts, name).then((head) => {
+        this.isComplete &&= head !== undefined;
+        return head && ownerOf(name, head);
+      });
     this.#owners.set(name, owner);
     return owner;
   }
@@ -187,6 +194,7 @@ export class CandidateScan {
     const latest = (field: "replacedAtMs" | "dueMs"): number =>
       targets.reduce((ms, target) => Math.max(ms, target[field]), Number.NEGATIVE_INFINITY);
     const candidate = this.#found.get(key) ?? {
+      key,
       targets,
       sample,
       sizeBytes: 0,
@@ -204,6 +212,27 @@ export class CandidateScan {
   #oldest(): [string, Candidate][] {
     return [...this.#found].sort(([, a], [, b]) => a.replacedAtMs - b.replacedAtMs).slice(0, CANDIDATES_MAX);
   }
+}
+
+export function isStored({ store }: ScanParts, { sample }: Pick<Candidate, "sample">): boolean {
+  return sample === undefined || store.rowsOfChunk(sample).length > 0 || store.shardBytes(sample) !== undefined;
+}
+
+/** A shard is deleted only if all replicas of its chunk agree (P42). So none is asked while one is away. */
+export function replicaToAsk({ maps, peers }: ScanParts, chunk: ChunkId): NodeNumber | undefined {
+  const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
+  return replicas.some((node) => peers.doubtful(node)) ? undefined : peers.inOrder(replicas)[0];
+}
+
+/** The rows that a replica has of these chunks. Undefined without an answer. */
+export async function ownersAt(
+  { peers }: ScanParts,
+  node: NodeNumber | undefined,
+  ownersOf: readonly ChunkId[],
+): Promise<readonly OwnedChunk[] | undefined> {
+  if (node === undefined) return undefined;
+  const answer = await peers.call(node, 0, { reclaim: { ownersOf } }, CONTROL_CALL_MS).catch(ignoreFailure);
+  return answer?.reclaimed?.owners;
 }
 
 function ownerOf(name: Path, head: Head): Owner {

@@ -61,6 +61,8 @@ import type { UnfinishedPuts } from "./unfinished-puts.ts";
 
 /** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
 const ORPHANS_WATCHED_MAX = 16_384;
+/** The counts are not stored. So after a restart, the first round begins this soon, instead of after a whole interval. */
+const FIRST_ROUND_MS = 5_000;
 
 export interface ChunkCollectorParts {
   readonly runtime: Runtime;
@@ -106,6 +108,8 @@ export class ChunkCollector {
   unfinished = { chunks: 0, sizeBytes: 0 };
   #unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
   #roundBeganMs = 0;
+  /** Whether the chunks from before the start have not all been examined yet. */
+  isCounting = false;
   collectedCount = 0;
   collectedBytes = 0;
 
@@ -130,6 +134,13 @@ export class ChunkCollector {
       this.recentPuts.note(keyFor(upload, path), "confirmed");
       parts.unfinishedPuts.delete(upload);
     });
+  }
+
+  start(): void {
+    const { maps, store } = this.#parts;
+    this.isCounting = store.copyBytes() + store.shardUsage().sizeBytes > 0;
+    if (this.isCounting && roundIntervalMs(orphanAgeMs(maps.map.policy)) > FIRST_ROUND_MS) this.worker.schedule(FIRST_ROUND_MS);
+    else this.worker.start();
   }
 
   /** Chunks that none of their owners named when they were last checked. */
@@ -192,6 +203,7 @@ export class ChunkCollector {
     }
     await this.#examineUpload(groups);
     if (this.worker.isStopped) return;
+    this.isCounting = false;
     this.unfinished = this.#unfinishedSoFar;
     for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
   }

@@ -5,17 +5,17 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { isOperatingFailure } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { fileOf, partsPrefixOf } from "../../core/base/register-name.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
-import { confirmsOf } from "../../core/register/holdings.ts";
+import { confirmsOf, ownedIn } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Release, Version } from "../../core/wire/messages.ts";
 import { pathPages } from "../replica/store-pages.ts";
-import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
+import { bytesIn, type ChunkCollector, type ChunkCollectorParts } from "./chunk-collector.ts";
 import type { CleanupQueue } from "./scheduling.ts";
 
 /** The chunks of an explicitly discarded version are kept for this long, so that running reads can finish. */
@@ -27,6 +27,20 @@ const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
 const STAGGER_MS = 50;
 const RUNNING_KNOWN_MAX = 16_384;
 const PARTS_PER_PAGE = 64;
+/** The space that a release frees is estimated from at most `rowsMax` rows, and an estimate of 0 holds for `validMs`. */
+const ESTIMATE = { rowsMax: 64, validMs: 1_000 };
+/** The releases that are estimated in one turn of the event loop. */
+const ESTIMATES_AT_ONCE = 128;
+/** With automatic purging, a low disk may depend on a hint. So it is repeated if the store was briefly unreachable. */
+const REPEAT = { countMax: 3, pauseMs: 5_000, pendingMax: 4_096 };
+
+/** A release in the queue. Its times are monotonic. */
+interface Scheduled {
+  readonly path: Path;
+  readonly upload: string;
+  readonly dueMs: number;
+  estimate?: { readonly sizeBytes: number; readonly untilMs: number };
+}
 
 export type DropReason = "purged" | "discarded" | "replaced";
 
@@ -34,10 +48,11 @@ export class ChunkRelease {
   readonly #parts: ChunkCollectorParts;
   readonly #collector: ChunkCollector;
   readonly #queue: CleanupQueue;
-  /** When the releases in the queue are due (monotonic), by upload and file. */
-  readonly #scheduled = new Map<string, number>();
+  /** The releases in the queue, by upload and file. */
+  readonly #scheduled = new Map<string, Scheduled>();
   /** When the last keep-alive of a put has arrived (monotonic), by upload and file. */
   readonly #running = new BoundedCache<string, number>(RUNNING_KNOWN_MAX);
+  #repeatsPending = 0;
 
   constructor(parts: ChunkCollectorParts, collector: ChunkCollector, queue: CleanupQueue) {
     this.#parts = parts;
@@ -52,7 +67,7 @@ export class ChunkRelease {
 
   /** As `announce`, with the time for which the chunks must stay. */
   announceAfter(register: Path, versions: readonly Version[], delayMs: number): void {
-    const { maps, peers, onFatal } = this.#parts;
+    const { maps } = this.#parts;
     const { policy } = maps.map;
     // The regular rounds are as quick. But a store with a low disk must still learn that it has to wait.
     if (delayMs >= orphanAgeMs(policy) && !policy.autoPurge) return;
@@ -61,10 +76,21 @@ export class ChunkRelease {
       byStore.set(node, (byStore.get(node) ?? new Set<string>()).add(confirm.upload));
     for (const [position, [node, uploads]] of [...byStore].entries()) {
       const release = { path: fileOf(register), uploads: [...uploads], afterMs: Math.ceil(delayMs) + position * STAGGER_MS };
-      peers.call(node, 0, { release }, QUORUM_TIMEOUT_MS).catch((error: unknown) => {
-        if (!isOperatingFailure(error)) onFatal(error);
-      });
+      this.#send(node, release, policy.autoPurge ? REPEAT.countMax : 0);
     }
+  }
+
+  #send(node: NodeNumber, release: Release, repeats: number): void {
+    const { peers, onFatal } = this.#parts;
+    peers.call(node, 0, { release }, QUORUM_TIMEOUT_MS).catch((error: unknown) => {
+      if (!isOperatingFailure(error)) return onFatal(error);
+      if (repeats === 0 || this.#repeatsPending >= REPEAT.pendingMax) return;
+      this.#repeatsPending += 1;
+      this.#queue.worker.after(REPEAT.pauseMs, () => {
+        this.#repeatsPending -= 1;
+        if (this.#parts.maps.map.nodes.some(({ number }) => number === node)) this.#send(node, release, repeats - 1);
+      });
+    });
   }
 
   /**
@@ -96,8 +122,8 @@ export class ChunkRelease {
       const key = `${upload} ${path}`;
       const dueMs = this.#parts.runtime.clock.monotonicMs() + delayMs;
       const task = (): Promise<void> =>
-        collect().finally(() => this.#scheduled.get(key) === dueMs && this.#scheduled.delete(key));
-      if (this.#queue.add(task, delayMs)) this.#scheduled.set(key, dueMs);
+        collect().finally(() => this.#scheduled.get(key)?.dueMs === dueMs && this.#scheduled.delete(key));
+      if (this.#queue.add(task, delayMs)) this.#scheduled.set(key, { path, upload, dueMs });
     }
   }
 
@@ -109,9 +135,38 @@ export class ChunkRelease {
     return this.#scheduled.has(`${upload} ${path}`);
   }
 
-  /** Whether any chunks will be collected by this time (monotonic). */
-  hasScheduled(byMs: number): boolean {
-    return this.#scheduled.values().some((dueMs) => dueMs <= byMs);
+  /** The sizes of the releases that free space here by this time (monotonic), as far as `estimate` has found them. */
+  *sizesFreedBy(limitMs: number): Generator<number, undefined> {
+    for (const { dueMs, estimate } of this.#scheduled.values())
+      if (dueMs <= limitMs && estimate?.sizeBytes) yield estimate.sizeBytes;
+  }
+
+  /** Finds out what new releases will free. Those that seemed to free nothing are examined again: a head may be late. */
+  async estimate(): Promise<void> {
+    const { replica, runtime } = this.#parts;
+    const nowMs = runtime.clock.monotonicMs();
+    const all = [...this.#scheduled.values()];
+    const empty = all.filter(({ estimate }) => estimate?.sizeBytes === 0 && nowMs >= estimate.untilMs);
+    const due = [...all.filter(({ estimate }) => estimate === undefined), ...empty].slice(0, ESTIMATES_AT_ONCE);
+    if (due.length === 0) return;
+    await replica.readBetweenCommits(() => {
+      for (const one of due) one.estimate = { sizeBytes: this.#estimateBytes(one), untilMs: nowMs + ESTIMATE.validMs };
+    });
+  }
+
+  /** A release frees nothing if its chunks were refused, or if another file or a kept version shares them. */
+  #estimateBytes({ path, upload }: Scheduled): number {
+    const { store } = this.#parts;
+    try {
+      const rows = store.chunksAfter(upload, ESTIMATE.rowsMax).filter(({ chunk }) => chunk.startsWith(upload));
+      const stored = store.register(path);
+      const head = stored && readableHead(stored.head);
+      const isNamed = head ? ownedIn(path, head) : (): boolean => false;
+      const shared = new Set(rows.filter(({ owner }) => !this.isScheduled(fileOf(owner), upload)).map(({ chunk }) => chunk));
+      return bytesIn(rows.filter(({ chunk, owner }) => fileOf(owner) === path && !shared.has(chunk) && !isNamed(chunk)));
+    } catch (error) {
+      return ignoreFailure(error) ?? 0;
+    }
   }
 }
 

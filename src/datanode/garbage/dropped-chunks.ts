@@ -11,7 +11,7 @@ import { lastNumber } from "../../core/register/archived.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
-import type { Group } from "./chunk-collector.ts";
+import { bytesIn, type Group } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import type { PurgeParts } from "./purge.ts";
 import type { RecentPut } from "./recent-puts.ts";
@@ -42,8 +42,9 @@ export class DroppedChunks {
   /** What the previous scan and the current one have found, by upload and owner. */
   #before = new Map<string, Watched>();
   #watched = new Map<string, Watched>();
-  /** When the first chunks that the current scan has left may be collected (monotonic). */
-  nextDueMs = Number.POSITIVE_INFINITY;
+  /** The chunks that scans have left for later, and when they may be collected (monotonic). */
+  readonly #pending = new Map<string, { readonly dueMs: number; readonly sizeBytes: number; readonly scan: number }>();
+  #scans = 0;
   #isFull = false;
 
   constructor(parts: PurgeParts) {
@@ -54,7 +55,20 @@ export class DroppedChunks {
   beginScan({ isFull }: { readonly isFull: boolean }): void {
     this.#isFull = isFull;
     [this.#before, this.#watched] = [this.#watched, new Map()];
-    this.nextDueMs = Number.POSITIVE_INFINITY;
+    this.#scans += 1;
+  }
+
+  endScan(): void {
+    for (const [key, { scan }] of this.#pending) if (scan < this.#scans) this.#pending.delete(key);
+  }
+
+  /** The sizes of the chunks that may be collected by this time (monotonic). */
+  *sizesFreedBy(limitMs: number): Generator<number, undefined> {
+    for (const { dueMs, sizeBytes } of this.#pending.values()) if (dueMs <= limitMs) yield sizeBytes;
+  }
+
+  #postpone({ key, rows }: Group, dueMs: number): void {
+    if (this.#watched.has(key)) this.#pending.set(key, { dueMs, sizeBytes: bytesIn(rows), scan: this.#scans });
   }
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
@@ -82,7 +96,7 @@ export class DroppedChunks {
     const dueMs = known.sinceMs + Math.max(downloadGraceMs(sizeBytes), put ? 0 : S3_SILENT_MS);
     if (nowMs >= dueMs) return await orphans.collect(group);
     if (this.#watched.size < WATCHED_MAX) this.#watched.set(key, { ...known, sizeBytes });
-    this.nextDueMs = Math.min(this.nextDueMs, dueMs);
+    this.#postpone(group, dueMs);
   }
 
   async #examineUnfinished(group: Group): Promise<void> {
@@ -97,6 +111,6 @@ export class DroppedChunks {
     );
     if (silentMs >= S3_SILENT_MS && this.#isFull) return await orphans.collect(group);
     // Writers do not wait for the space of a put whose keep-alives arrive.
-    if (silentMs > 2 * PUT_KEEP_ALIVE_MS) this.nextDueMs = Math.min(this.nextDueMs, nowMs + S3_SILENT_MS - silentMs);
+    if (silentMs > 2 * PUT_KEEP_ALIVE_MS) this.#postpone(group, nowMs + S3_SILENT_MS - silentMs);
   }
 }

@@ -56,7 +56,7 @@ export class GarbageCollector {
 
   start(): void {
     this.#tombstones.worker.start();
-    this.#orphans.worker.start();
+    this.#orphans.start();
     this.#strays.worker.start();
     this.#lifecycle.worker.start();
   }
@@ -77,6 +77,7 @@ export class GarbageCollector {
       uploadChunks: unfinished.chunks,
       uploadBytes: unfinished.sizeBytes,
       trashReachMs: this.autoPurge.trashReachMs,
+      isCounting: this.#orphans.isCounting,
     };
   }
 

@@ -3,7 +3,7 @@
  * as a gateway would that took over now. No clock is involved.
  */
 import * as v from "valibot";
-import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { ROOT } from "../../core/base/path.ts";
@@ -40,24 +40,22 @@ export class UndeliveredChanges {
     this.#parts = parts;
   }
 
-  /** Whether a webhook may still have to be notified of this version of the file, or of an earlier one. True if unknown. */
+  /**
+   * Whether a webhook still has to be notified of this version of the file, or of an earlier one.
+   * @throws QdfsError if that cannot be found out now
+   */
   async has(path: Path, version: number): Promise<boolean> {
     const bucket = bucketOf(path);
     if (bucket === undefined) return false;
-    try {
-      const { notifications } = await this.#parts.coordinator.buckets.require(bucket);
-      for (const rule of notifications.filter((one) => isAboutKey(one, path.slice(bucket.length + 1)))) {
-        const key = `${rule.arn} ${bucket}`;
-        const backlog = this.#backlogs.get(key) ?? this.#backlog(bucket, rule);
-        this.#backlogs.set(key, backlog);
-        const first = (await backlog).get(path);
-        if (first !== undefined && first <= version) return true;
-      }
-      return false;
-    } catch (error) {
-      if (!isOperatingFailure(error)) throw error;
-      return true;
+    const { notifications } = await this.#parts.coordinator.buckets.require(bucket);
+    for (const rule of notifications.filter((one) => isAboutKey(one, path.slice(bucket.length + 1)))) {
+      const key = `${rule.arn} ${bucket}`;
+      const backlog = this.#backlogs.get(key) ?? this.#backlog(bucket, rule);
+      this.#backlogs.set(key, backlog);
+      const first = (await backlog).get(path);
+      if (first !== undefined && first <= version) return true;
     }
+    return false;
   }
 
   async #backlog(bucket: Path, { arn, since }: NotificationRule): Promise<Backlog> {

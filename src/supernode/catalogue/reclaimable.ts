@@ -40,18 +40,21 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput):
   if (garbage === undefined) return rows;
   const orphans = sumBy(garbage, ({ orphanBytes }) => orphanBytes);
   const doomed = sumBy(garbage, ({ doomedBytes }) => doomedBytes);
+  const counting = garbage.some(({ isCounting }) => isCounting)
+    ? "; there may be more, as a restarted DataNode is still counting"
+    : "";
   rows.push(
     {
       why: "unfinished-uploads",
       count: sumBy(garbage, ({ uploadChunks }) => uploadChunks),
       sizeBytes: sumBy(garbage, ({ uploadBytes }) => uploadBytes),
-      when: `${formatDuration(UPLOAD_KEPT_MS)} after they began, unless they are finished by then`,
+      when: `${formatDuration(UPLOAD_KEPT_MS)} after they began, unless they are finished by then${counting}`,
     },
     {
       why: "orphan-chunks",
       count: sumBy(garbage, ({ orphanChunks }) => orphanChunks),
       sizeBytes: orphans,
-      when: `${formatDuration(orphanAgeMs(policy))} after they were found`,
+      when: `${formatDuration(orphanAgeMs(policy))} after they were found${counting}`,
     },
     { why: "chunks-being-deleted", count: sumBy(garbage, ({ doomedChunks }) => doomedChunks), sizeBytes: doomed, when: "now" },
   );
@@ -76,6 +79,7 @@ export function sumOfGarbage(all: readonly Garbage[]): Garbage | null {
       uploadChunks: sum.uploadChunks + one.uploadChunks,
       uploadBytes: sum.uploadBytes + one.uploadBytes,
       trashReachMs: shorterReachMs(sum.trashReachMs, one.trashReachMs),
+      isCounting: Boolean(sum.isCounting || one.isCounting),
     }),
     first,
   );

@@ -18,7 +18,7 @@ const NAMES = Array.from({ length: 12 }, (_, at) => `/b/${99 - at}`);
 
 let cluster: MemoryCluster;
 let client: Client;
-beforeAll(() => warmUpChecksums(8));
+beforeAll(() => warmUpChecksums(64));
 afterEach(() => expect(cluster.fatal).toEqual([]));
 
 async function start(shape = {}): Promise<void> {
@@ -304,6 +304,118 @@ test("with suspended versioning, exactly the versions that S3 does not list give
   const kept = await cluster.until(Promise.all(["/b/null", "/b/mixed", "/b/marked"].map((path) => client.versions(path))));
   expect(kept.map((versions) => versions.map(({ version }) => version))).toEqual([[2, 1], [4, 2], [2]]);
   expect(cluster.disk(1).files.names()).toHaveLength(4);
+});
+
+/** The outcomes of some puts in a row, and how long the slowest took. */
+async function timedPuts(paths: readonly string[]): Promise<{ codes: string[]; slowestMs: number }> {
+  const result = { codes: [], slowestMs: 0 };
+  for (const path of paths) {
+    const beganMs = cluster.runtime.clock.monotonicMs();
+    result.codes.push(await client.put(path, randomBytes(CHUNK.length)).catch(({ code }) => code));
+    result.slowestMs = Math.max(result.slowestMs, cluster.runtime.clock.monotonicMs() - beganMs);
+  }
+  return result;
+}
+
+async function expectRefusedAtOnce(writers: readonly string[]): Promise<void> {
+  cluster.runtime.advance(2_000);
+  const results = await cluster.until(Promise.all(writers.map((name) => timedPuts([`${name}-1`, `${name}-2`]))));
+  expect(new Set(results.flatMap(({ codes }) => codes))).toEqual(new Set(["STORAGE_FULL"]));
+  expect(Math.max(...results.map(({ slowestMs }) => slowestMs))).toBeLessThan(1_000);
+}
+
+test("writers on a full disk do not wait for the release of each other's refused chunks", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  fill();
+  await expectRefusedAtOnce(NAMES);
+});
+
+test("a writer does not wait for a dropped version whose chunks the current one shares", async () => {
+  await start({ keepVersions: 0 });
+  for (const content of [CHUNK, CHUNK]) await put("/b/same", content);
+  fill();
+  await expectRefusedAtOnce(["/b/new"]);
+});
+
+test("a writer does not wait for a deleted file that is too small to make room", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  await putAndDelete(["/b/deleted"]);
+  fill();
+  cluster.disk(1).files.bytesMax -= 4 * CHUNK.length;
+  await expectRefusedAtOnce(["/b/new"]);
+});
+
+test("a chunk whose tries are seconds apart, as on a slow link, waits for only one scan", async () => {
+  await start();
+  await put("/b/live");
+  fill();
+  const { node, store } = cluster.member(1);
+  const chunk = store.chunksAfter("", 1)[0].chunk.replace(/^./, (first) => (first === "0" ? "1" : "0"));
+  const codes: string[] = [];
+  for (const _ of [1, 2]) {
+    cluster.runtime.advance(3_000);
+    codes.push(
+      await cluster.until(
+        node.bulk.putChunk(chunk, "/b/new", new Blob([CHUNK]).stream(), "0".repeat(16)).catch(({ code }) => code),
+      ),
+    );
+  }
+  expect(codes).toEqual(["OVERLOADED", "STORAGE_FULL"]);
+});
+
+function cutOff(isCut: boolean): void {
+  for (const other of ["dn-2:1", "dn-3:1"]) cluster.network.setCut("dn-1:1", other, isCut);
+}
+
+const MANY = Array.from({ length: 30 }, (_, at) => `/b/${99 - at}`);
+
+/** Makes the first disk low but not full, so that it needs the space of four of MANY. */
+function makeLow(): void {
+  fill();
+  cluster.disk(1).files.bytesMax += 8 * CHUNK.length;
+}
+
+test.each(LONG ? [0, 6, 90] : [6])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
+  await start({ n: 3, w: 2, r: 2 });
+  await putAndDelete(MANY);
+  makeLow();
+  // The scan is over, and the outage begins just before the first candidate is due.
+  cluster.runtime.advance(28_500);
+  cutOff(true);
+  cluster.runtime.advance(1_000 * seconds);
+  cutOff(false);
+  cluster.runtime.advance(15_000);
+  expect(await purgedOf(MANY)).toEqual(MANY.slice(0, 4));
+});
+
+test.if(LONG)("no more is purged because an outage has delayed the deletion of purged chunks", async () => {
+  await start({ n: 3, w: 2, r: 2 });
+  await putAndDelete(MANY);
+  for (const path of MANY.slice(0, 4)) await cluster.until(client.get(path, { version: 1 })); // their chunks stay 30 s longer
+  makeLow();
+  cluster.runtime.advance(55_000);
+  cutOff(true);
+  cluster.runtime.advance(20_000);
+  cutOff(false);
+  cluster.runtime.advance(2 * GRACE_MS);
+  expect(await purgedOf(MANY)).toEqual(MANY.slice(0, 4));
+  expect(cluster.disk(1).files.names()).toHaveLength(MANY.length - 4);
+});
+
+test("after a restart, dropped versions count as reclaimable within seconds, and the report says when they may be missing", async () => {
+  await start({ keepVersions: 0 });
+  for (const _ of [1, 2, 3]) await put("/b/hot");
+  cluster.crash(1);
+  cluster.restart(1);
+  const orphansAfter = async (delayMs: number) => {
+    cluster.runtime.advance(delayMs);
+    const { reclaimable } = await cluster.until(client.usage("/", { reclaimable: true }));
+    return reclaimable.find(({ why }) => why === "orphan-chunks");
+  };
+  expect((await orphansAfter(2_000)).when).toContain("still counting");
+  expect(await orphansAfter(6_000)).toMatchObject({ sizeBytes: 2 * CHUNK.length, when: expect.not.stringContaining("counting") });
 });
 
 test("a new server purges automatically and says so, unless any retention is set", () => {

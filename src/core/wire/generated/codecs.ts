@@ -3745,7 +3745,7 @@ function writeOldDatabase(w: DirectWriter, m: Message): void {
   if (m.reusableBytes != null) w.uint32(16).uint64(m.reusableBytes);
 }
 function readGarbage(r: StrictReader, outer: number): Message {
-  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0, trashReachMs: 0 };
+  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0, trashReachMs: 0, isCounting: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3761,6 +3761,7 @@ function readGarbage(r: StrictReader, outer: number): Message {
       case 80: m.uploadChunks = r.uint64(); break;
       case 88: m.uploadBytes = r.uint64(); break;
       case 96: m.trashReachMs = r.uint64(); break;
+      case 104: m.isCounting = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3780,6 +3781,7 @@ function writeGarbage(w: DirectWriter, m: Message): void {
   if (m.uploadChunks != null) w.uint32(80).uint64(m.uploadChunks);
   if (m.uploadBytes != null) w.uint32(88).uint64(m.uploadBytes);
   if (m.trashReachMs != null) w.uint32(96).uint64(m.trashReachMs);
+  if (m.isCounting != null) w.uint32(104).bool(m.isCounting);
 }
 function readAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { kind: "", count: 0, words: [], paths: [] };
