@@ -85,8 +85,8 @@ test.if(WITH_MACHINES)("a full server gets room from a second disk", async () =>
   await server.expectRoom(FOR_ROOM);
 });
 
-// The second copy fills a disk of the same size, too.
-for (const size of ["1g", "180m"])
+// The second copy does not fit on the smaller disk, so the change of the quorum never ends.
+for (const size of ["1g", "140m"])
   test.if(WITH_MACHINES)(
     `a disk of ${size} that was added as a copy gives room after the commands that the start prints`,
     async () => {
@@ -97,7 +97,8 @@ for (const size of ["1g", "180m"])
       await started.says("the added disk is used for copies, not for room");
       for (const command of block("docs/operations/runbooks.md", "room").trim().split("\n"))
         expect(started.log()).toContain(`\`${command}\``);
-      await until(async () => Number(await server.shell("du -sm data2 | cut -f1")) > 85, "most files have a second copy");
+      const outcome = size === "1g" ? /n=2.*in force since/ : /dn-2 has no room|kept for clients' writes/;
+      await until(async () => outcome.test(await server.machine.ok(["quorum"])), "the copying has ended or stalled");
       const command = size === "1g" ? TWO_DISKS : FOR_ROOM;
       if (command === FOR_ROOM) await server.restart(command);
       await type(server.machine, "room");
