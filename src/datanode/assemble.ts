@@ -32,6 +32,7 @@ import { CopyFaults } from "./health/copy-faults.ts";
 import { LoadMeter } from "./health/load-meter.ts";
 import { OwnHealth } from "./health/own-health.ts";
 import { RepairSpace } from "./health/repair-space.ts";
+import { listRestoredFile } from "./health/restore-conflicts.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { Maintenance } from "./maintenance.ts";
 import { AdoptedMap, type MapDisk } from "./membership/adopted-map.ts";
@@ -120,6 +121,7 @@ export function assemble(given: DataNodeParts): AssembledDataNode {
   const runtime = withClusterTime(given.runtime, clusterTime.nowMs);
   const node: AssembledDataNode = withServices(withBackgroundWork(withRegisters({ ...given, runtime, clusterTime }, upward)));
   node.maps.onBehind(() => node.mapRefresh.seek());
+  node.coordinator.onRestored((path, order) => listRestoredFile(runtime.log, node.alarms, path, order));
   node.maps.onDisplaced(upward.end);
   node.maps.onForged((from) => {
     const name = nodeName(from);

@@ -43,7 +43,12 @@ class Bench {
       onFatal: (error) => {
         throw error;
       },
-      maps: { numberOf: () => this.configuration, numberOfPartition: () => this.configuration, partitionOf: () => 0 },
+      maps: {
+        numberOf: () => this.configuration,
+        numberOfPartition: () => this.configuration,
+        partitionOf: () => 0,
+        awaitsComparison: () => false,
+      },
     });
     void this.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling) });
     this.runtime.runUntilIdle();

@@ -14,7 +14,7 @@ export function forkFinding(map: ObservedMap, fork: Fork): DoctorFinding {
       ? `put back to an older state: ${nodeList(rolledBack)}`
       : "it is not known which directory was put back",
     ...(witnesses.length > 0 ? [`on the side with the earlier changes that the other side lacks: ${nodeList(witnesses)}`] : []),
-    "both sides may have writes of their own. After the restore, a file that both have changed or repaired has the state of only one",
+    "both sides may have writes of their own. If both have changed a file, the restore keeps only one state, and lists the path",
   ];
   const what = "the cluster's history has forked: some servers have continued from an older state";
   return finding("forked", "critical", what, { count: 1, examples, fix: restoreSteps(map, fork) });

@@ -116,6 +116,12 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
     severity: "warning",
     fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
   },
+  "restore-conflict": {
+    severity: "warning",
+    fix: (node) => [
+      `qdfs help recovery   # check these files. The log of ${node} lists all of them, and its next restart ends this alarm`,
+    ],
+  },
   "file-copy": {
     severity: "warning",
     fix: () => [

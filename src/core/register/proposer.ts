@@ -44,6 +44,7 @@ export type PrepareOutcome =
       readonly forgotten: number;
       /** The file may have been erased between two of the promises. Ask a holder again (mayBeErased). */
       readonly inDoubt: boolean;
+      readonly promises: ReadonlyMap<NodeNumber, Promised>;
     }
   | { readonly kind: "refused"; readonly floor: Ballot };
 
@@ -184,7 +185,7 @@ function evaluate(configuration: Configuration, promises: ReadonlyMap<NodeNumber
   // accepted by W of only one of two sets.
   const knownChosen = isMarked || (accepted.configuration === configuration.number && reaches(configuration, writeNeed, holders));
   const inDoubt = !isAbsent(accepted) && forgottenByAbsent > 0 && isInDoubt(head, forgottenByAbsent);
-  return { kind: "promised", accepted, head, knownChosen, holders, forgotten, inDoubt };
+  return { kind: "promised", accepted, head, knownChosen, holders, forgotten, inDoubt, promises };
 }
 
 /** Whether the file may have been erased during this round. Also true if the head cannot be decoded. */

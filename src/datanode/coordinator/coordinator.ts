@@ -76,6 +76,11 @@ export class Coordinator {
     this.#onDropped = run;
   }
 
+  /** Registers a callback for files of which a restore has selected one of several heads (P34). */
+  onRestored(run: Rounds["onRestored"]): void {
+    this.#rounds.onRestored = run;
+  }
+
   /** The number of operations that are queued or running. */
   get inFlight(): number {
     return this.#queues.size;

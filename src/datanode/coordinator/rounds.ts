@@ -25,6 +25,7 @@ import {
   type Round,
 } from "../../core/register/proposer.ts";
 import { Tally, writeNeed } from "../../core/register/quorum.ts";
+import { type HeadOrder, selectRestored } from "../../core/register/restored-heads.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import type { Accept, Ballot, Configuration, Head, RequestBody, Version } from "../../core/wire/messages.ts";
 import { NO_ROOM } from "../health/alarms.ts";
@@ -79,6 +80,8 @@ export class Rounds {
   readonly heads = new BoundedCache<Path, ProposedHead>(HEADS_CACHE_BYTES, ({ sizeBytes }) => sizeBytes);
   /** Counts the runs of phase 2 by outcome. "refused" means that another coordinator was changing the file. */
   readonly proposals: Record<ProposalOutcome["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
+  /** Called before the head that a restore has selected replaces the others. */
+  onRestored: (path: Path, order: HeadOrder) => void = () => undefined;
 
   constructor({ runtime, maps, counter, replica, peers, contents }: RoundsParts) {
     this.#runtime = runtime;
@@ -124,10 +127,23 @@ export class Rounds {
   async prepare(attempt: Attempt, { configuration, ballot }: Try): Promise<Promises | "retry"> {
     const round = { path: attempt.path, configuration, ballot, replicas: replicasOf(configuration) };
     const prepared = await prepare(round, this.#peers.within(attempt.trace), this.#runtime.timers);
-    if (prepared.kind === "promised" && !(prepared.inDoubt && (await this.#wasErased(round, prepared)))) return prepared;
+    if (prepared.kind === "promised" && !(prepared.inDoubt && (await this.#wasErased(round, prepared))))
+      return this.#afterRestore(round, prepared);
     if (prepared.kind === "refused") this.#counter.observe(prepared.floor.counter);
     await attempt.backOff();
     return "retry";
+  }
+
+  /** During a restore, the highest ballot need not have the newest head (P34). A settle makes the selection final. */
+  #afterRestore({ path, configuration }: Round, prepared: Promises): Promises {
+    const [, usualSet] = configuration.sets;
+    if (usualSet === undefined || !this.#maps.awaitsComparison(path, prepared.accepted)) return prepared;
+    const selected = selectRestored([...prepared.promises.values()], usualSet);
+    if (selected === undefined) return prepared;
+    const { kept, order } = selected;
+    this.onRestored(path, order);
+    const holders = new Set([...prepared.promises].flatMap(([node, promised]) => (promised === kept ? [node] : [])));
+    return { ...prepared, accepted: kept.ballot, head: kept.head, holders, knownChosen: false };
   }
 
   /**

@@ -29,13 +29,13 @@ import {
   validateLineage,
 } from "../../core/cluster/map/lineage.ts";
 import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { areOfTwoRestores } from "../../core/cluster/map/snapshot.ts";
+import { areOfTwoRestores, awaitsComparison } from "../../core/cluster/map/snapshot.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
 import type { FollowedSuperNode } from "../../core/datanode-ports.ts";
 import type { Credentials } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { ClusterMap, Configuration, Run } from "../../core/wire/messages.ts";
+import type { Ballot, ClusterMap, Configuration, Run } from "../../core/wire/messages.ts";
 
 /** Writes the adopted map and the followed generation to disk. */
 export interface MapDisk {
@@ -269,6 +269,10 @@ export class AdoptedMap {
   /** The number of the file's adopted configuration. Undefined if this node is not a replica of the file. */
   numberOf(path: Path): number | undefined {
     return this.numberOfPartition(partitionOf(this.#map, path));
+  }
+
+  awaitsComparison(path: Path, ballot: Ballot): boolean {
+    return awaitsComparison(this.#map, path, ballot);
   }
 
   /** Whether this node is the file's home, which coordinates its changes. */

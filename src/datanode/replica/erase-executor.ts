@@ -2,12 +2,14 @@
  * What a replica does when a tombstone is erased (P14), as part of a batch. tombstone-collector.ts decides when to erase, and
  * asks the replicas.
  */
+
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import type { Erasures } from "../../core/register/erased.ts";
 import { newestStamp } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
+import type { Ballot } from "../../core/wire/messages.ts";
 import {
   type AcceptedValue,
   type CommitBatch,
@@ -23,6 +25,8 @@ export interface ReplicaMaps {
   numberOf(path: Path): number | undefined;
   numberOfPartition(partition: number): number | undefined;
   partitionOf(path: Path): number;
+  /** Whether a restore may still replace the value of this ballot by one with a lower ballot (P34). */
+  awaitsComparison(path: Path, ballot: Ballot): boolean;
 }
 
 export class EraseExecutor {

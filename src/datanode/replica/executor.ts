@@ -223,7 +223,9 @@ export class Executor {
 
   #read(entry: Entry, { path, want, version }: Read, batch: CommitBatch): void {
     const accepted = this.#view(path, batch);
-    const { ballot, chosen } = accepted;
+    const { ballot } = accepted;
+    // Without the mark, readers and repairs have the file settled, which compares the heads of all replicas (P34).
+    const chosen = accepted.chosen && !this.#maps.awaitsComparison(path, ballot);
     const forgotten = isAbsent(ballot) ? this.#erasureAt(path).forgotten : undefined;
     if (want === Want.BALLOT) {
       const held = { ballot, head: NO_BYTES, chosen, content: NO_BYTES, contentHeld: false, forgotten };

@@ -1,7 +1,8 @@
 /**
  * Rolls a machine back in an idle cluster (P34). Each of three machines has a SuperNode and a DataNode. While one is away, the
  * other two acknowledge a put. They lose power, and one of them is put back to a snapshot from before the put. In every boot
- * order, only that disk may be refused, and the doctor's advice must keep the put.
+ * order, only that disk may be refused, and the doctor's advice must keep the put. After a fork, the restore must also keep
+ * the changes of files that the rolled-back side has only read or repaired, and list the files that both sides have changed.
  *
  * This has a cluster of its own, because a fork breaks the invariants that all other runs check.
  */
@@ -9,9 +10,10 @@
 import type { FakeRuntime } from "../../adapters/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../adapters/storage/memory/memory-super-store.ts";
 import type { Client } from "../../client/client.ts";
-import { assert, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { diagnose } from "../../core/doctor/diagnose.ts";
+import { WINDOW_OPERATIONS } from "../../core/register/decide.ts";
 import { type DataHost, SimCluster, type SuperHost } from "./cluster.ts";
 import { type Plan, stream } from "./plan.ts";
 import type { Trace } from "./trace.ts";
@@ -38,6 +40,9 @@ const CALL_MS_MAX = 60_000;
 const [EARLIER, LATER] = ["/d/earlier", "/d/later"];
 /** Both sides of a fork write this file. */
 const CONTESTED = "/d/contested";
+/** The absent machine misses all versions of these files, so the rolled-back side has to repair them. */
+const [OVERWRITTEN, DELETED, BUSY] = ["/d/overwritten", "/d/deleted", "/d/busy"];
+const REPAIRED = [OVERWRITTEN, DELETED, BUSY];
 
 interface Machine {
   readonly superHost: SuperHost;
@@ -105,15 +110,29 @@ class Rollback {
     const expected = hasForked ? { rolledBack: [stale.dataHost.index], witnesses: [current.dataHost.index] } : undefined;
     this.#check(JSON.stringify(fork) === JSON.stringify(expected), `the doctor sees the fork ${JSON.stringify(fork)}`);
     this.#restore(hasForked);
-    for (const path of hasForked ? [EARLIER, LATER] : [EARLIER]) {
-      const { bytes } = this.#call((client) => client.read(path));
-      this.#check(new TextDecoder().decode(bytes) === "new", `the acknowledged put of ${path} is lost`);
-    }
+    this.#checkFiles(hasForked);
+    this.#checkListed(hasForked);
+  }
+
+  #checkFiles(hasForked: boolean): void {
+    for (const path of [EARLIER, OVERWRITTEN, BUSY, hasForked ? LATER : CONTESTED])
+      this.#check(this.#read(path) === "new", `the acknowledged put of ${path} is lost`);
+    this.#check(this.#read(DELETED) === undefined, `the acknowledged deletion of ${DELETED} is lost`);
+  }
+
+  /** After a fork, BUSY may be listed or not, because its newer head has forgotten the operations of the older one. */
+  #checkListed(hasForked: boolean): void {
+    const { raised } = this.#call((client) => client.status());
+    const text = raised.flatMap(({ alarm }) => (alarm.kind === "restore-conflict" ? alarm.words : [])).join();
+    const listed = [EARLIER, LATER, CONTESTED, ...REPAIRED].filter((path) => text.includes(path));
+    const isRight = hasForked ? listed.filter((path) => path !== BUSY).join() === CONTESTED : listed.length === 0;
+    this.#check(isRight, `the restore lists ${JSON.stringify(listed)}`);
   }
 
   /** Writes on the rolled-back side, and then starts the witness, which may meet the third machine alone at first. */
   #fork(isStaleOff: boolean): void {
     const { current, stale } = this.#machines;
+    for (const path of REPAIRED) this.#read(path);
     this.#put(LATER, "new");
     this.#put(CONTESTED, "other");
     if (isStaleOff) this.#switchOff(stale);
@@ -134,11 +153,9 @@ class Rollback {
     const { runtime } = cluster;
     const { current, stale, away } = this.#machines;
     this.#put(EARLIER, "old");
-    // Otherwise the rolled-back side may have to settle the file, and a file that both sides have written is outside P34.
-    runtime.advanceUntil(() => away.dataHost.disk.store.register(EARLIER) !== undefined, IDLE_MS);
-    runtime.advanceUntil(() => !away.dataHost.disk.store.isFlushing, IDLE_MS);
     this.#switchOff(away);
     runtime.advance(SETTLE_MS);
+    for (const path of REPAIRED) this.#put(path, "old");
     runtime.advanceUntil(() => !stale.dataHost.disk.store.isFlushing, IDLE_MS);
     const [disk, { map, vote }] = [stale.dataHost.disk.copy(), stale.superHost.maps];
     const catalogue = stale.superHost.catalogue.copy();
@@ -150,8 +167,11 @@ class Rollback {
       cluster.startDataNode(current.dataHost);
       runtime.advance(SETTLE_MS);
     }
-    this.#put(EARLIER, "new");
-    this.#put(CONTESTED, "new");
+    this.#call(async (client) => {
+      for (let count = 0; count < WINDOW_OPERATIONS; count += 1) await client.put(BUSY, Uint8Array.of(count));
+    });
+    this.#call((client) => client.remove(DELETED));
+    for (const path of [BUSY, OVERWRITTEN, EARLIER, CONTESTED]) this.#put(path, "new");
     runtime.advance(IDLE_MS);
     this.#switchOff(current);
     this.#switchOff(stale);
@@ -177,6 +197,9 @@ class Rollback {
     cluster.startSuperNode(current.superHost);
     cluster.runtime.advance(SETTLE_MS);
     for (const { dataHost } of [current, stale, away]) cluster.startDataNode(dataHost);
+    // These reads race with the comparison of the replicas.
+    cluster.runtime.advanceUntil(() => cluster.dataHosts.every(({ node }) => node !== undefined), SETTLE_MS);
+    this.#checkFiles(hasForked);
     cluster.runtime.advance(4 * SETTLE_MS);
     this.#check(stale.dataHost.node !== undefined, "the restore has not readmitted the rolled-back disk");
     this.#check(this.#call((client) => client.examine(0)).fork === undefined, "the restore has not ended the fork");
@@ -198,6 +221,16 @@ class Rollback {
 
   #put(path: string, text: string): void {
     this.#call((client) => client.put(path, new TextEncoder().encode(text)));
+  }
+
+  /** Undefined if the file does not exist. */
+  #read(path: string): string | undefined {
+    try {
+      return new TextDecoder().decode(this.#call((client) => client.read(path)).bytes);
+    } catch (error) {
+      if (codeOf(error) !== "NOT_FOUND") throw error;
+      return undefined;
+    }
   }
 
   /** Runs one call in a new client, and throws if it fails. */

@@ -43,7 +43,7 @@ class Bench {
       onFatal: (error) => {
         throw error;
       },
-      maps: { numberOf: () => 1, numberOfPartition: () => 1, partitionOf: () => 0 },
+      maps: { numberOf: () => 1, numberOfPartition: () => 1, partitionOf: () => 0, awaitsComparison: () => false },
     });
     void this.replica.write({ ceiling: counter.ceilingFor(0) });
     this.runtime.runUntilIdle();

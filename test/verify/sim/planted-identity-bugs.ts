@@ -56,6 +56,20 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     seed: 1,
   },
   {
+    name: "restore-trusts-ballots",
+    wrong: "a restore keeps the highest ballot, so a repair on the rolled-back side of a fork undoes a put (P34)",
+    edits: [{ file: "src/core/register/restored-heads.ts", find: "overrides(other, best.head)", replace: "false" }],
+    recipe: "rollback",
+    seed: 1,
+  },
+  {
+    name: "restore-trusts-marks",
+    wrong: "during a restore, readers and repairs take a value that was chosen on only one side of a fork (P34)",
+    edits: [{ file: "src/datanode/replica/executor.ts", find: "this.#maps.awaitsComparison(path, ballot)", replace: "false" }],
+    recipe: "rollback",
+    seed: 1,
+  },
+  {
     name: "fork-blames-current-side",
     wrong: "after the maps have forked, the untouched SuperNode is told that its directory is a backup (P26)",
     edits: [{ file: "src/supernode/membership/incarnations.ts", find: "areForked(own, other)", replace: "false" }],

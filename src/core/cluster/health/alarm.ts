@@ -17,6 +17,7 @@ export const ALARM_KINDS = {
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
   restored: "its directory was restored from a backup, and nobody has confirmed that yet",
+  "restore-conflict": "a restore could not prove that it has kept the newest state of some files",
   "file-copy": "a file copy of its directory, as by tar or rsync, may not start",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
   clock: "the clock of its machine is wrong",

@@ -110,9 +110,14 @@ export function renumberedIncarnation(map: ClusterMap, isOtherOver: boolean): Cl
   return { ...map, version: map.version + VERSIONS_UNHEARD_MAX, partitions, nextNode };
 }
 
+/** No configuration of this generation has a lower number. */
+export function firstConfigurationOf(generation: number): number {
+  return (generation - 1) * CONFIGURATIONS_OF_GENERATION + 1;
+}
+
 /** If a generation has used up its numbers, the next one continues as closely above them as is safe. */
 function renumberedFor(configuration: Configuration, before: number, generation: number): Configuration {
-  const first = (generation - 1) * CONFIGURATIONS_OF_GENERATION + 1;
+  const first = firstConfigurationOf(generation);
   return raised(configuration, Math.max(first, configuration.number + (generation - before) * CONFIGURATIONS_UNHEARD_MAX));
 }
 

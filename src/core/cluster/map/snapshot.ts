@@ -8,12 +8,13 @@
  */
 
 import { QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
+import { nodeName, type Path } from "../../base/ids.ts";
 import { formatMany } from "../../base/units.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
-import type { ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../../wire/messages.ts";
+import type { Ballot, ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../../wire/messages.ts";
 import { NodeState } from "../../wire/messages.ts";
-import { openGeneration } from "./generation.ts";
+import { firstConfigurationOf, openGeneration } from "./generation.ts";
+import { configurationOf, partitionOf } from "./map.ts";
 
 /** What the change feed reports in place of `restoredBy` if the cluster was never restored. */
 export const NEVER_RESTORED = "none";
@@ -74,6 +75,16 @@ function readFromAll(configuration: Configuration): Configuration {
   const [from, to = from] = configuration.sets;
   if (from === undefined || to === undefined) return configuration;
   return { ...configuration, sets: [{ ...from, w: 1, r: from.nodes.length }, to] };
+}
+
+/**
+ * Whether the ballot is from before a restore that is still comparing the file's replicas. Its value may then have been chosen on
+ * only one side of a fork (P34).
+ */
+export function awaitsComparison(map: ClusterMap, path: Path, ballot: Ballot): boolean {
+  if (!map.restored || ballot.counter === 0 || ballot.configuration >= firstConfigurationOf(map.restored)) return false;
+  const [from, to] = configurationOf(map, partitionOf(map, path)).sets;
+  return to !== undefined && from?.w === 1 && from.r > 1 && from.r === from.nodes.length;
 }
 
 export function formatSnapshotTime(atMs: number): string {
