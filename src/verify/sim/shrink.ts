@@ -74,7 +74,7 @@ export function replayCommand({ seed, recipe, nodes, operations, faults, clients
     nodes,
     ops: operations,
     faults: faults && (faults.join(",") || "none"),
-    clients: clients?.join(","),
+    clients: clients && (clients.join(",") || "none"),
   };
   return shellCommand`qdfs sim ${Object.entries(flags).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]))}`;
 }
