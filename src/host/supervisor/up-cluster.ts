@@ -15,6 +15,7 @@ import { type ChildOptions, ChildServer } from "./child-server.ts";
 import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
 import { formerPort } from "./former-port.ts";
 import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
+import { upDataNodes } from "./up-datanodes.ts";
 import { SUPER } from "./up-directory.ts";
 import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
 
@@ -110,15 +111,21 @@ export class UpCluster {
 
   async #start(): Promise<readonly ReadyLine[]> {
     const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
-    const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
-    const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
+    const places = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
+    const { removed, fresh } = await upDataNodes(dataDir, places, keyFiles);
+    for (const name of removed)
+      this.#options.say(
+        `the DataNode in ${join(dataDir, name)} was removed, and is not started. If you move that directory away, a new DataNode joins there`,
+      );
+    const names = places.filter((name) => !removed.includes(name));
+    const isNew = (name: string): boolean => fresh.includes(name);
     const member = names.find((name) => !isNew(name));
     // Refuse to start without the SuperNode's directory, because a new SuperNode would create a different cluster.
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
     const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
     const [first, ...standbys] = planned.members;
     const dataNode = (name: string, at: string, freePort = 0, firstArgs: readonly string[] = []): ChildServer => {
-      const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + names.indexOf(name);
+      const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + places.indexOf(name);
       return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at, firstArgs });
     };
     const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
@@ -336,11 +343,11 @@ export class UpCluster {
       if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
       // Until a heartbeat brings its version, the state of a DataNode is that of the stored map, and its disk may yet be refused.
       const up = nodes.filter(({ node, version }) => node.state === NodeState.UP && (version !== "" || nodes.length > 1)).length;
-      if (waitingFor === "" && up >= this.#options.nodes) {
+      if (waitingFor === "" && up >= this.#nodes.length) {
         if (state !== "ok") this.#options.say(`the cluster is ${state}: \`qdfs status\` says why`);
         return undefined;
       }
-      return waitingFor || `${up} of ${this.#options.nodes} DataNodes are up, the cluster is ${state}`;
+      return waitingFor || `${up} of ${this.#nodes.length} DataNodes are up, the cluster is ${state}`;
     } catch (error) {
       if (error instanceof QdfsError && error.retry === "later") return error.message;
       throw error;
