@@ -1,6 +1,8 @@
 import { Command, Option } from "clipanion";
 import { replaced } from "../../../client/admin/goals.ts";
-import { Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import type { Client } from "../../../client/client.ts";
+import { backoff, deadline, retry } from "../../../core/base/concurrency/retry.ts";
+import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
@@ -8,6 +10,7 @@ import { parseSuperNodeName, superNodeName } from "../../../core/cluster/map/sup
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
+import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
 import {
@@ -77,6 +80,7 @@ export class RemoveCommand extends ClientCommand {
       const number = select(client.map);
       const name = nodeName(number);
       const before = client.map;
+      if (!this.dead) await awaitMovingSuperNode(client, number);
       // Giving up a lost disk can end an outage, so a lack of room does not prevent it.
       if (this.dead) await checkRoom(client, output, (map) => withStanding(map, number, Standing.DEAD), { onlyWarn: true });
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
@@ -115,6 +119,17 @@ export class RemoveCommand extends ClientCommand {
     output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
     return Exit.DONE;
   }
+}
+
+/** `qdfs server` restarts its SuperNode to move it off a draining disk, which can happen just after a short drain has ended. */
+async function awaitMovingSuperNode(client: Client, number: number): Promise<void> {
+  const node = client.map.nodes.find((one) => one.number === number);
+  if (node?.standing !== Standing.DRAINING || accountsOf(client.map, machineOf(node)).length === 0) return;
+  const runtime = (await import("../../../adapters/runtime/runtime.ts")).realRuntime("quiet");
+  const on = (error: unknown): boolean => codeOf(error) === "CLUSTER_UNREACHABLE";
+  await retry({ limit: deadline(runtime.clock, CLUSTER_START_MS), on, between: backoff(runtime, 100, 1_000) }, () =>
+    client.status(),
+  );
 }
 
 /** A disk of `qdfs server` also holds the machine's token, and perhaps its SuperNode, which the server moves to another disk. */
