@@ -177,7 +177,7 @@ export class TestMachine {
   /** Starts `qdfs server` with these arguments. By default, its environment has ROOT_KEY. */
   start(args: readonly string[], env: Readonly<Record<string, string>> = ROOT_ENV): SpawnedServer<Record<string, unknown>> {
     const command = [
-      ...this.#entering,
+      ...this.entering,
       "setpriv",
       "--pdeathsig",
       "KILL",
@@ -239,7 +239,7 @@ export class TestMachine {
 
   /** Runs any program on the machine. */
   exec(command: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    const [program = "", ...args] = [...this.#entering, ...command];
+    const [program = "", ...args] = [...this.entering, ...command];
     return runCommand(program, args, { ...options, env: { ...this.#env, ...options.env } });
   }
 
@@ -279,7 +279,7 @@ export class TestMachine {
     await this.#holder.exited;
   }
 
-  get #entering(): readonly string[] {
+  get entering(): readonly string[] {
     return enter(this.#holder.pid, "--net", "--mount", "--uts");
   }
 

@@ -13,7 +13,7 @@ export function addedNodeFindings({ map, addedNodes = [] }: Pick<Observations, "
   const what = `this store keeps one copy of each file, so it now depends on every one of its ${nodes.length} disks`;
   const examples = added.map(({ number, grpc }) => `${nodeName(number)} at ${grpc} was started separately`);
   const fix = [
-    shellCommand`qdfs quorum set majority,n=${Math.min(3, nodes.length)}   # keeps more copies`,
+    shellCommand`qdfs quorum set majority,n=${Math.min(3, nodes.length)}   # keeps more copies; you must still start the added DataNodes yourself`,
     ...added.map(({ number }) => shellCommand`qdfs drain ${nodeName(number)}   # or move its files back, before you stop it`),
   ];
   return [finding("one-copy-spread", "warning", what, { examples, fix })];

@@ -1,0 +1,65 @@
+/** The wording of advice on disks. test/e2e/disks/advice.test.ts runs the commands. */
+import { expect, test } from "bun:test";
+import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { addition, emptying, moreMachines, moreRoom } from "../../../src/core/doctor/disk-advice.ts";
+import { commonLaunch } from "../../../src/core/doctor/launch.ts";
+import { observationsOf } from "./fakes.ts";
+
+const SINGLE = { nodes: 1, n: 1, w: 1, r: 1 };
+const SERVER = { storeCommand: "server", storeData: "/my data", storeNodes: 1, supervisedNodes: 1 };
+const UP = { storeCommand: "up", storeData: "/data", storeNodes: 3, supervisedNodes: 3 };
+const CHART = { helmRelease: "storage/files" };
+
+function observed(launch, world) {
+  const observations = observationsOf(world);
+  const nodes = observations.map.nodes.map((node, index) => ({ ...node, grpc: `files-datanode-${index}.files:7101` }));
+  return { ...observations, map: { ...observations.map, nodes, launch: { listed: false, unit: "", ...launch } } };
+}
+
+test.each([
+  ["qdfs server '/my data' NEW_DIR --quorum majority,n=1", SERVER, SINGLE],
+  ["qdfs server /minio NEW_DIR --quorum majority,n=1", { ...SERVER, storeData: "/minio/.qdfs" }, SINGLE],
+  ["qdfs server /old NEW_DIR --quorum majority,n=1", { storeData: "/old", supervisedNodes: 1 }, SINGLE],
+  ["qdfs server LIST NEW_DIR --quorum n=2,w=2,r=1", { listed: true }, { nodes: 2, n: 2, w: 2, r: 1 }],
+  ["qdfs server LIST NEW_DIR", { listed: true }, { nodes: 3 }],
+  ["qdfs server /data --nodes 4", { ...UP, storeCommand: "server" }, { nodes: 3 }],
+  ["qdfs up --data /data --nodes 5", { ...UP, storeNodes: 4 }, { nodes: 3 }],
+  ["qdfs datanode --port 0 --data DIR --supernode s:7000", { ...UP, storeCommand: "temp" }, { nodes: 3 }],
+  ["systemctl restart qdfs", { ...UP, unit: "qdfs" }, { nodes: 3 }],
+  ["systemctl restart qdfs-server", { listed: true, unit: "qdfs-server" }, { nodes: 3 }],
+  ["helm upgrade files CHART --namespace storage --reuse-values --set datanode.replicas=4", CHART, { nodes: 3 }],
+])("a disk is added with: %s", (command, launch, world) => {
+  expect(addition(observed(launch, world).map).split("   # ")[0]).toBe(command);
+});
+
+test.each([
+  [SERVER, SINGLE],
+  [UP, { nodes: 3 }],
+  [{ listed: true }, { nodes: 3 }],
+  [CHART, { nodes: 3 }],
+])("no finding starts a server that the store's usual start would leave out: %j", (launch, world) => {
+  for (const fault of [{}, { full: [1] }, { dead: [1] }]) {
+    const lines = diagnose(observed(launch, { ...world, ...fault })).flatMap(({ fix }) => fix);
+    expect(lines).not.toBeEmpty();
+    expect(lines.filter((line) => /^qdfs (datanode|supernode|token create)/.test(line))).toEqual([]);
+  }
+});
+
+test("a disk for room comes with its risk only if there is one copy", () => {
+  const hasRisk = (world) => moreRoom(observed({ listed: true }, world).map)[0].includes("loss of any one disk");
+  expect([SINGLE, { nodes: 3 }].map(hasRisk)).toEqual([true, false]);
+});
+
+test("a drain that would be refused comes after another disk", () => {
+  const commands = (nodes) => emptying(observed(UP, { nodes }).map, 1, "if it fails").map((line) => line.split(" ")[1]);
+  expect([3, 4].map(commands)).toEqual([["up", "drain"], ["drain"]]);
+});
+
+test("a store on the loopback address gets to other machines by a list of URLs", () => {
+  expect(moreMachines({ ...observed(UP, { nodes: 3 }).map, supernodes: ["127.0.0.1:7000"] })).toStartWith("qdfs server URLS ");
+});
+
+test("DataNodes that were added by hand do not change the advice", () => {
+  const byHand = { listed: false, unit: "" };
+  expect(commonLaunch([byHand, byHand, { ...byHand, ...SERVER }])).toMatchObject(SERVER);
+});

@@ -1,0 +1,88 @@
+/**
+ * Runs the suggested commands that add, empty or remove a disk, as they are printed. These are the commands, and their tests:
+ *
+ *   qdfs server DIR|LIST NEW_DIR… [--quorum], qdfs up --nodes, qdfs datanode       here
+ *   qdfs drain [--cancel], qdfs remove [--dead], qdfs quorum set, qdfs weights     here
+ *   qdfs replace                                           ../cluster/replacement.test.ts, ../bad-year
+ *   qdfs replace --accept-loss, qdfs retire, qdfs recover  ../machines/machines-exits.test.ts
+ *   qdfs token create --node                               ../security/secure.test.ts
+ *   qdfs server URLS, systemctl restart, helm upgrade      only their wording, in test/core/doctor/disk-advice.test.ts
+ */
+import { expect, test } from "bun:test";
+import { WITH_MACHINES } from "../machines.ts";
+import { AdvisedStore } from "./advised-store.ts";
+
+const slow = test.if(WITH_MACHINES);
+const SMALL_DISK = "mkdir d1; mount -t tmpfs -o size=200m none d1";
+const FILL = "head -c $(( ($(df -k --output=avail d1 | tail -1) - 30000) * 1024 )) /dev/zero > d1/OTHER";
+
+slow("one directory gets three copies, then a spare disk, and then gives one up", async () => {
+  await using store = await AdvisedStore.create(["qdfs server 'my data'"]);
+  await store.follow("exposed", ["qdfs server "]);
+  await store.expectCured("exposed");
+  store.words.LIST = "'my data' NEW_DIR1 NEW_DIR2";
+  await store.follow("no-spare", ["qdfs server "]);
+  await store.expectCured("no-spare");
+  await store.shell("qdfs drain dn-4");
+  await store.follow("node-drained", ["qdfs remove "]);
+  store.commands = [`qdfs server ${store.words.LIST}`];
+  await store.expectCured("node-drained");
+});
+
+slow.each(["d1", "d1 d2"])("a full disk of `qdfs server %s` can be drained after another is added", async (list) => {
+  await using store = await AdvisedStore.create([`qdfs server ${list}`], SMALL_DISK);
+  Object.assign(store.words, { LIST: list, NODE: "dn-1" });
+  await store.shell(FILL);
+  await store.follow("disk-full", ["qdfs server ", "qdfs weights "]);
+  await store.follow("disk-full", ["qdfs drain "]);
+  await store.follow("node-drained", ["qdfs remove "]);
+  store.commands = [store.commands[0].replace(/ \S*d1 /, " ")];
+  await store.expectCured("disk-full", "node-drained");
+});
+
+slow.each(["", "--secure"])("`qdfs up %s` grows onto a mounted disk, and starts after a removal", async (flags) => {
+  await using store = await AdvisedStore.create([`qdfs up --data store ${flags}`]);
+  await store.shell("mkdir store/dn4");
+  await store.follow("no-spare", ["qdfs up "]);
+  store.commands = ["qdfs up --data store"];
+  await store.expectCured("no-spare");
+  await store.shell("qdfs drain dn-2");
+  await store.follow("node-drained", ["qdfs remove "]);
+  await store.expectCured("node-drained");
+});
+
+slow("`qdfs up` with one DataNode gets three copies", async () => {
+  await using store = await AdvisedStore.create(["qdfs up --data store --nodes 1"]);
+  await store.follow("exposed", ["qdfs up ", "qdfs quorum "]);
+  await store.expectCured("exposed");
+});
+
+slow("a DataNode that was added by hand gives its files back", async () => {
+  await using store = await AdvisedStore.create(["qdfs server data"]);
+  await store.start("qdfs datanode --port 0 --data added --supernode 127.0.0.1:7000");
+  await store.untilBalanced();
+  await store.follow("one-copy-spread", ["qdfs drain "]);
+  await store.follow("node-drained", ["qdfs drain --cancel "]);
+  await store.follow("one-copy-spread", ["qdfs drain "]);
+  await store.follow("node-drained", ["qdfs remove "]);
+  store.commands = ["qdfs server data"];
+  await store.expectCured("one-copy-spread", "node-drained");
+});
+
+slow("separate servers get a new DataNode in place of a lost one", async () => {
+  const nodes = [1, 2, 3].map((number) => `qdfs datanode --port 710${number} --data d${number} --supernode 127.0.0.1:7000`);
+  await using store = await AdvisedStore.create(["qdfs supernode --data super", ...nodes]);
+  await store.restart(store.commands.slice(0, -1));
+  await store.follow("node-down", ["qdfs datanode --port 0 ", "qdfs remove --dead dn-3 "]);
+  await store.expectCured("node-down");
+});
+
+slow("one directory is encrypted by a backup and a restore", async () => {
+  await using store = await AdvisedStore.create(["qdfs server plain"], "umask 077; head -c 32 /dev/urandom > key");
+  await store.shell("qdfs backup --to backup --init --backup-key backup.key");
+  const refusal = await store.restart(["qdfs server plain --encrypt --key-file key"]).catch(String);
+  expect(refusal).toContain("back it up, and restore it into a new one that has --encrypt --key-file FILE");
+  await store.restart(["qdfs server encrypted --encrypt --key-file key"]);
+  await store.shell("qdfs restore-backup --from backup --backup-key backup.key");
+  await store.expectCured();
+});
