@@ -134,7 +134,7 @@ export const PARTITIONS_CHANGING_MAX = 256;
 export const SCAN_PAGE_MAX = 512;
 /** The most files that one DataNode migrates per second while clients are active. Without clients there is no limit. */
 export const MIGRATION_FILES_PER_SEC = 2_000;
-/** The most bytes that one DataNode migrates per second, unless `--rebalance-rate` sets another limit. */
+/** The most bytes that one DataNode rebalances per second, unless `--rebalance-rate` sets another limit. */
 export const MIGRATION_BYTES_PER_SEC = 256 * MIB;
 /** Chunks that one request asks a DataNode to fetch. */
 export const TAKE_CHUNKS_MAX = 4;

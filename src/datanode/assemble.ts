@@ -76,7 +76,7 @@ export interface DataNodeParts {
   readonly launch?: Launch | undefined;
   /** The scrub reads and verifies every stored byte within this time. */
   readonly scrubPeriodMs: number;
-  /** The most bytes that this node migrates per second. Default: MIGRATION_BYTES_PER_SEC. */
+  /** The most bytes that this node migrates per second. By default, only a rebalancing is limited. */
   readonly rebalanceBytesPerSec?: number | undefined;
   /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;

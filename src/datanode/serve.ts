@@ -69,7 +69,7 @@ export interface DataNodeOptions {
   readonly capacityBytes: number;
   /** Every stored byte is read and verified again within this time. */
   readonly scrubPeriodMs: number;
-  /** The most bytes that this DataNode migrates per second. Default: MIGRATION_BYTES_PER_SEC. */
+  /** The most bytes that this DataNode migrates per second. By default, only a rebalancing is limited. */
   readonly rebalanceBytesPerSec?: number | undefined;
   /** Divides the delays of erasure coding in the background, and multiplies its rates. Default: 1. */
   readonly stripesSpeed?: number | undefined;

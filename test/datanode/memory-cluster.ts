@@ -104,6 +104,11 @@ export class MemoryCluster {
     this.#cluster.kill(this.#host(number), "kill");
   }
 
+  /** As `crash`, but the peers are not told. */
+  cutPower(number: number): void {
+    this.#cluster.kill(this.#host(number), "power");
+  }
+
   /** Gives a crashed node an empty disk. */
   wipe(number: number): void {
     this.#cluster.wipe(this.#host(number));

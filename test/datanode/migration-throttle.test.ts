@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { parseRebalanceRate } from "../../src/cli/flags/rebalance-rate-flag.ts";
 import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/core/limits.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { MIGRATION_SHARE_MIN, MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
@@ -88,6 +89,30 @@ test.each([
   const runtime = new FakeRuntime();
   await runtime.until(throttleOf(runtime, () => hasClients, limit * MIB).bytes(10 * expected * MIB));
   expect(runtime.clock.monotonicMs()).toBeWithin(9_900, 10_100);
+});
+
+test("without the operator's limit, the bytes of a rebuild wait neither for clients nor for a rebalancing", async () => {
+  const runtime = new FakeRuntime();
+  const throttle = throttleOf(runtime, () => true, parseRebalanceRate(undefined));
+  const rebalanced = throttle.bytes(80 * MIB);
+  await runtime.until(throttle.bytes(10_000 * MIB, true));
+  expect(runtime.clock.monotonicMs()).toBeLessThan(100);
+  await runtime.until(rebalanced);
+  expect(runtime.clock.monotonicMs()).toBeWithin(9_900, 10_100);
+});
+
+test.each([false, true])("a rebuild and a rebalancing share the operator's limit (clients: %p)", async (hasClients) => {
+  const runtime = new FakeRuntime();
+  const throttle = throttleOf(runtime, () => hasClients, parseRebalanceRate("20MiB"));
+  await runtime.until(Promise.all([throttle.bytes(40 * MIB), throttle.bytes(160 * MIB, true)]));
+  expect(runtime.clock.monotonicMs()).toBeWithin(9_900, 10_100);
+});
+
+test("clients slow a rebuild to no less than 500 files per second", async () => {
+  const runtime = new FakeRuntime();
+  const throttle = throttleOf(runtime, () => true);
+  await runtime.until(Promise.all(Array.from({ length: 500 }, () => throttle.file(true))));
+  expect(runtime.clock.monotonicMs()).toBeWithin(900, 1_100);
 });
 
 test("at most one second's worth of chunks is fetched at a time, but at least one", () => {

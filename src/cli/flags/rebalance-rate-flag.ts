@@ -7,13 +7,13 @@ import { typedSize } from "./typed-values.ts";
 
 export function rebalanceRateOption() {
   return Option.String("--rebalance-rate", {
-    description: `SIZE bytes per second that a DataNode may copy when partitions move; it copies less while clients are active (default: ${typedSize(MIGRATION_BYTES_PER_SEC)})`,
+    description: `SIZE bytes per second that a DataNode may copy to rebalance data or to rebuild missing copies (default: ${typedSize(MIGRATION_BYTES_PER_SEC)} to rebalance, and no limit to rebuild)`,
   });
 }
 
-/** Bytes per second in `100MiB` or `100MiB/s`. @throws QdfsError BAD_USAGE */
-export function parseRebalanceRate(text: string | undefined): number {
-  if (text === undefined) return MIGRATION_BYTES_PER_SEC;
+/** Bytes per second in `100MiB` or `100MiB/s`, or undefined without the flag. @throws QdfsError BAD_USAGE */
+export function parseRebalanceRate(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
   const bytesPerSec = parseSize(text.replace(/\/s$/, ""));
   if (bytesPerSec >= MIB) return bytesPerSec;
   throw new QdfsError("BAD_USAGE", `--rebalance-rate takes at least 1MiB per second, not ${JSON.stringify(text)}`);

@@ -1,5 +1,5 @@
 /**
- * Limits the speed of a migration, so that clients do not notice it. It also never exceeds the operator's limit on bytes.
+ * Limits the speed of a rebalancing, so that clients do not notice it. It also never exceeds the operator's limit on bytes.
  *
  * Every migrated file begins with a settle. A settle costs the same as a strong read: a small request to a quorum, through the
  * same queues, disks and processors as client requests. So its duration shows what clients experience. The baseline is the
@@ -9,6 +9,8 @@
  *
  * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down.
  * Only the limit on bytes applies then, as soon as the first window has measured the baseline.
+ *
+ * A rebuild (rebuild.ts) is urgent. Only the operator limits its bytes, and clients slow down its files much less.
  */
 import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../core/limits.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
@@ -16,9 +18,11 @@ import type { Worker } from "../../core/workers/worker.ts";
 
 /**
  * The share of MIGRATION_FILES_PER_SEC at which copying begins, and its minimum however slow everything is. These 50 files per
- * second take about 1 % of a DataNode's time. A lower minimum would leave files without all their copies for days.
+ * second take about 1 % of a DataNode's time.
  */
 export const MIGRATION_SHARE_MIN = 1 / 40;
+/** The same minimum for a rebuild. */
+const REBUILD_SHARE_MIN = 1 / 4;
 /** Number of settles in a window. */
 const WINDOW = 16;
 /** This share of a window must be about as quick as the baseline, or the migration slows down. */
@@ -39,7 +43,10 @@ const BYTES_PER_SEC_MIN = 8 * MIB;
 export class MigrationThrottle {
   readonly #worker: Worker;
   readonly #files: RateLimit;
-  readonly #bytes: RateLimit;
+  readonly #rebuiltFiles: RateLimit;
+  readonly #rebalancedBytes: RateLimit;
+  /** The operator's limit, which rebuilds and rebalancings share. */
+  readonly #allBytes: RateLimit;
   readonly #bytesPerSec: number;
   /** The share of the limits that is used while clients are busy. */
   busyShare = MIGRATION_SHARE_MIN;
@@ -47,25 +54,30 @@ export class MigrationThrottle {
   #tookMs: number[] = [];
   #windowEndedMs = 0;
 
-  /** The worker's `busyShare` must return that of this throttle. */
-  constructor(worker: Worker, bytesPerSec = MIGRATION_BYTES_PER_SEC) {
+  /** `limitBytesPerSec` is the operator's limit, if there is one. */
+  constructor(worker: Worker, limitBytesPerSec?: number) {
+    const bytesPerSec = limitBytesPerSec ?? MIGRATION_BYTES_PER_SEC;
     this.#worker = worker;
     this.#bytesPerSec = bytesPerSec;
     this.#files = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => this.busyShare);
+    this.#rebuiltFiles = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => Math.max(this.busyShare, REBUILD_SHARE_MIN));
+    this.#allBytes = new RateLimit(worker, limitBytesPerSec ?? Number.POSITIVE_INFINITY, () => 1);
     const leastShare = Math.min(1, BYTES_PER_SEC_MIN / bytesPerSec);
-    this.#bytes = new RateLimit(worker, bytesPerSec, () =>
+    this.#rebalancedBytes = new RateLimit(worker, bytesPerSec, () =>
       worker.hasClients ? Math.max(BYTES_BUSY_SHARE * this.busyShare, leastShare) : 1,
     );
   }
 
   /** Resolves when one more file may be migrated. */
-  async file(): Promise<void> {
-    if (this.#worker.hasClients || !Number.isFinite(this.#shortestMs)) await this.#files.spend(1);
+  async file(isRebuild = false): Promise<void> {
+    const limit = isRebuild ? this.#rebuiltFiles : this.#files;
+    if (this.#worker.hasClients || !Number.isFinite(this.#shortestMs)) await limit.spend(1);
   }
 
   /** Resolves when this many more bytes may be fetched. */
-  bytes(count: number): Promise<void> {
-    return this.#bytes.spend(count);
+  async bytes(count: number, isRebuild = false): Promise<void> {
+    const limits = isRebuild ? [this.#allBytes] : [this.#allBytes, this.#rebalancedBytes];
+    await Promise.all(limits.map((limit) => limit.spend(count)));
   }
 
   /** How many chunks may be fetched at a time. Bytes are counted after their transfer, so this bounds a burst to one second. */

@@ -41,13 +41,14 @@ import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
 import { MigrationThrottle } from "./migration-throttle.ts";
+import { isRebuild, RebuildWindow } from "./rebuild.ts";
 
 /**
  * Files that one DataNode copies at a time. They form batches: their requests share messages, and their writes share a commit.
  * While clients are active, the throttle starts so few files that they hardly overlap.
  */
 const MIGRATION_FILES_IN_FLIGHT = 64;
-/** A group of chunks takes the place of at least this many files. */
+/** In a rebalancing, a group of chunks takes the place of at least this many files. */
 const CHUNK_GROUP_WEIGHT = 8;
 /** Nobody waits for a replica that is not needed. If it has this many unanswered requests, it gets no more until it answers. */
 const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
@@ -55,10 +56,14 @@ const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
 const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
 const INVENTORY_AGAIN_MS = 5_000;
+/** While a rebuild waits for the next round, a round spends at most this long on rebalancing. */
+const REBALANCING_TURN_MS = 30_000;
 
 /** The progress of copying one partition to its new replicas. */
 interface Job {
   readonly change: Change;
+  /** Whether the job restores missing copies, as of the last order. */
+  isRebuild: boolean;
   /** What is still to be copied. Undefined before the first inventory. */
   left: { readonly paths: Set<Path>; readonly chunks: Map<string, ChunkAt>; forgotten: number } | undefined;
   files: number;
@@ -84,7 +89,7 @@ export interface PartitionMigrationParts {
   readonly coordinator: Coordinator;
   readonly reconciler: Reconciler;
   readonly workers: Workers;
-  /** The operator's limit. Default: MIGRATION_BYTES_PER_SEC. */
+  /** The operator's limit, if there is one. */
   readonly rebalanceBytesPerSec?: number | undefined;
 }
 
@@ -98,6 +103,7 @@ export class PartitionMigration {
   /** For each replica, the number of requests to copy something that it has not answered yet. */
   readonly #unanswered = new Map<NodeNumber, number>();
   readonly #throttle: MigrationThrottle;
+  readonly #rebuildWindow = new RebuildWindow();
   readonly #worker: Worker;
 
   constructor({ runtime, maps, peers, coordinator, reconciler, workers, rebalanceBytesPerSec }: PartitionMigrationParts) {
@@ -110,7 +116,7 @@ export class PartitionMigration {
       name: "migration",
       unit: "items",
       step: () => this.#round(),
-      busyShare: () => this.#throttle.busyShare,
+      busyShare: () => (this.#isRebuilding() ? 1 : this.#throttle.busyShare),
       remaining: () => this.#jobs.values().reduce((sum, job) => sum + itemsLeftOf(job), 0),
     });
     this.#throttle = new MigrationThrottle(this.#worker, rebalanceBytesPerSec);
@@ -132,8 +138,10 @@ export class PartitionMigration {
     for (const partition of this.#jobs.keys()) if (!wanted.has(partition)) this.#jobs.delete(partition);
     for (const change of ordered) {
       const { partition, number } = change.of;
-      if (this.#jobs.get(partition)?.change.of.number === number) continue;
-      this.#jobs.set(partition, { change, left: undefined, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", inventoryMs: 0 });
+      const known = this.#jobs.get(partition);
+      const job = known?.change.of.number === number ? known : newJob(change);
+      job.isRebuild = isRebuild(this.#maps.map, change);
+      this.#jobs.set(partition, job);
     }
     this.#worker.wake();
     return { carried: [...this.#jobs.values()].map(progressOf) };
@@ -191,23 +199,48 @@ export class PartitionMigration {
     );
   }
 
-  /** What is left of the jobs, one job after the other, at the pace of the throttle. */
+  /** What is left of the jobs, one job after the other. Rebuilds come first. */
   async *#steps(jobs: readonly Job[]): AsyncGenerator<Step, undefined> {
-    const atOnce = this.#throttle.chunksAtOnce(this.#maps.map.policy.chunkSizeBytes);
-    const groupSize = Math.min(TAKE_CHUNKS_MAX, atOnce);
-    const weight = Math.max(CHUNK_GROUP_WEIGHT, (MIGRATION_FILES_IN_FLIGHT * groupSize) / atOnce);
-    for (const job of jobs) {
-      if (job.left === undefined) continue;
-      if (job.left.forgotten > 0) yield { job, weight: 1, run: () => this.#copyForgotten(job) };
-      for (const path of [...job.left.paths]) {
-        if (!this.#isWanted(job)) break;
-        await this.#throttle.file();
-        yield { job, weight: 1, run: () => this.#copyFile(job, path) };
+    const { clock } = this.#runtime;
+    const rebalancings = jobs.filter((job) => !job.isRebuild);
+    for (const job of jobs.filter((job) => job.isRebuild)) yield* this.#stepsOf(job);
+    const endMs = clock.monotonicMs() + REBALANCING_TURN_MS;
+    for (const job of rebalancings) {
+      for await (const step of this.#stepsOf(job)) {
+        yield step;
+        if (clock.monotonicMs() >= endMs && this.#isRebuilding()) return;
       }
-      const chunks = [...job.left.chunks.values()];
-      for (let at = 0; at < chunks.length; at += groupSize)
-        yield { job, weight, run: () => this.#copyChunks(job, chunks.slice(at, at + groupSize)) };
     }
+  }
+
+  /** What is left of one job, at the pace of the throttle. */
+  async *#stepsOf(job: Job): AsyncGenerator<Step, undefined> {
+    if (job.left === undefined) return;
+    if (job.left.forgotten > 0) yield { job, weight: 1, run: () => this.#copyForgotten(job) };
+    for (const path of [...job.left.paths]) {
+      if (!this.#isWanted(job)) return;
+      await this.#throttle.file(job.isRebuild);
+      yield { job, weight: 1, run: () => this.#copyFile(job, path) };
+    }
+    const chunks = [...job.left.chunks.values()];
+    for (let at = 0; at < chunks.length; ) {
+      const { size, weight } = this.#nextGroup(job);
+      const group = chunks.slice(at, at + size);
+      at += size;
+      yield { job, weight, run: () => this.#copyChunks(job, group) };
+    }
+  }
+
+  /** A replica fetches the chunks of one request in turn, so a rebuild asks for each chunk separately. */
+  #nextGroup(job: Job): { readonly size: number; readonly weight: number } {
+    const atOnce = this.#throttle.chunksAtOnce(this.#maps.map.policy.chunkSizeBytes);
+    if (job.isRebuild) return { size: 1, weight: MIGRATION_FILES_IN_FLIGHT / Math.min(atOnce, this.#rebuildWindow.size) };
+    const size = Math.min(TAKE_CHUNKS_MAX, atOnce);
+    return { size, weight: Math.max(CHUNK_GROUP_WEIGHT, (MIGRATION_FILES_IN_FLIGHT * size) / atOnce) };
+  }
+
+  #isRebuilding(): boolean {
+    return this.#jobs.values().some((job) => job.isRebuild && !isDone(job));
   }
 
   #isWanted(job: Job): boolean {
@@ -236,7 +269,7 @@ export class PartitionMigration {
         const answer = await this.#ask(node, change.of.number, { complete: { path, ballot } }, COMPLETE_MS);
         const sizeBytes = learnedBytes + (answer.completed?.sizeBytes ?? 0);
         job.sizeBytes += sizeBytes;
-        await this.#throttle.bytes(sizeBytes);
+        await this.#throttle.bytes(sizeBytes, job.isRebuild);
         if (answer.completed && answer.completed.lost > 0)
           this.#runtime.log.warn("no replica holds the bytes of some kept versions any more", {
             path,
@@ -263,16 +296,30 @@ export class PartitionMigration {
   async #copyChunks(job: Job, chunks: readonly ChunkAt[]): Promise<void> {
     const { change, left } = job;
     await this.#everywhere(change, `chunk ${chunks[0]?.chunk}`, async (node) => {
-      const answer: AnswerBody = await this.#ask(node, 0, { take: { of: change.of, chunks } }, TAKE_MS);
+      const answer = await this.#askToTake(node, job, chunks);
       const { missing = [], lost = [], sizeBytes = 0 } = answer.taken ?? {};
       job.sizeBytes += sizeBytes;
-      await this.#throttle.bytes(sizeBytes);
+      await this.#throttle.bytes(sizeBytes, job.isRebuild);
       if (lost.length > 0) this.#runtime.log.warn("no replica holds an intact copy of chunks", { chunks: [...lost] });
       return answer.taken && missing.length === 0 ? undefined : "does not hold all of them yet";
     });
     for (const chunk of chunks) left?.chunks.delete(rowName(chunk));
     job.chunks += chunks.length;
     this.#worker.advance(chunks.length);
+  }
+
+  /** Asks a replica to fetch chunks. The time that a joining replica needs adjusts the window of rebuilds. */
+  async #askToTake(node: NodeNumber, job: Job, chunks: readonly ChunkAt[]): Promise<AnswerBody> {
+    const { clock } = this.#runtime;
+    const beganMs = clock.monotonicMs();
+    let answer: AnswerBody | undefined;
+    try {
+      answer = await this.#ask(node, 0, { take: { of: job.change.of, chunks } }, TAKE_MS);
+      return answer;
+    } finally {
+      if (job.isRebuild && job.change.joining.includes(node))
+        this.#rebuildWindow.record(clock.monotonicMs() - beganMs, answer?.taken?.sizeBytes ?? 0);
+    }
   }
 
   /** As Peers.call, but the timeout also applies to this node, so that one stalled copy here does not hold up all partitions. */
@@ -325,6 +372,10 @@ export class PartitionMigration {
     this.#unanswered.set(node, count);
     return count;
   }
+}
+
+function newJob(change: Change): Job {
+  return { change, isRebuild: false, left: undefined, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", inventoryMs: 0 };
 }
 
 function isDone({ left }: Job): boolean {

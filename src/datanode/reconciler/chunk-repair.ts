@@ -212,7 +212,8 @@ export class ChunkRepair {
     if (chunks.rowOf(wanted) !== undefined || (await chunks.shareOne(wanted))) return "held";
     const outcome = chunks.bad.has(wanted.chunk) ? "copy" : await this.#parts.stripes.steps.takeOver(wanted);
     if (outcome !== "copy") return outcome === "taken" ? { sizeBytes: 0 } : "rebuilding";
-    return await this.#memory.run(() => this.#copy(wanted), wanted.sizeBytes ?? CHUNK_BYTES_DEFAULT);
+    const sizeBytes = wanted.sizeBytes ?? Math.max(CHUNK_BYTES_DEFAULT, this.#parts.maps.map.policy.chunkSizeBytes);
+    return await this.#memory.run(() => this.#copy(wanted), sizeBytes);
   }
 
   async #copy(wanted: ChunkAt): Promise<Taken> {

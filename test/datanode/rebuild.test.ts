@@ -1,0 +1,134 @@
+/** Missing copies come back quickly and safely, while a rebalancing stays gentle. */
+import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { setProcessMemory } from "../../src/core/base/memory/memory-budget.ts";
+import { MIB } from "../../src/core/limits.ts";
+import { LeaveStep, NodeState, Standing } from "../../src/core/wire/messages.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
+import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
+import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
+import { isRebuild, RebuildWindow } from "../../src/datanode/migration/rebuild.ts";
+import { someBytes } from "../client/fakes.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+beforeAll(() => warmUpChecksums(8));
+afterEach(() => {
+  mock.restore();
+  setProcessMemory("datanode", Number.POSITIVE_INFINITY);
+});
+
+/** Enough for the window to open fully. */
+const CHUNKS = 224;
+const CONTENT = someBytes(CHUNKS * 4096, 1);
+
+/** One of three replicas leaves. The fourth DataNode takes its place, and needs `writeMs` to store a chunk. */
+async function migrate(step: LeaveStep, writeMs = 100) {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4, partitions: 1 });
+  const { runtime } = cluster;
+  await cluster.until((await cluster.client()).put("/a", CONTENT));
+  runtime.advance(1_000);
+  const [leaving, ...staying] = cluster.map.partitions[0].sets[0].nodes;
+  const joining = cluster.members.find(({ files }) => files.names().length === 0);
+  const chunks = cluster.disk(leaving).files.names();
+  const write = joining.files.write.bind(joining.files);
+  const writes = { now: 0, most: 0 };
+  spyOn(joining.files, "write").mockImplementation(async (...args) => {
+    writes.now += 1;
+    writes.most = Math.max(writes.most, writes.now);
+    await sleep(cluster.member(joining.number).proc.timers, writeMs);
+    writes.now -= 1;
+    return await write(...args);
+  });
+  if (step === LeaveStep.REMOVE_DEAD) {
+    cluster.crash(leaving);
+    runtime.advanceUntil(() => cluster.map.nodes.some(({ state }) => state === NodeState.DOWN), 60_000);
+  }
+  await cluster.until(cluster.superNode.leave({ node: leaving, step, dryRun: false, acceptLoss: false }));
+  const rows = () => chunks.flatMap((chunk) => joining.store.rowsOfChunk(chunk));
+  const intactRows = () => rows().filter((row) => checksumOf(joining.files.peek(row.chunk) ?? new Uint8Array()) === row.checksum);
+  const finish = () => {
+    expect(runtime.advanceUntil(() => cluster.map.partitions[0].sets[0].nodes.includes(joining.number), 300_000)).toBe(true);
+    expect(intactRows()).toHaveLength(CHUNKS);
+    expect(cluster.fatal).toEqual([]);
+  };
+  return { cluster, joining: joining.number, staying, writes, rows, intactRows, finish };
+}
+
+test.each([
+  ["a rebuild stores 64 chunks at a time, so that they share flushes", LeaveStep.REMOVE_DEAD, 100, 64],
+  ["a rebuild stores 8 chunks at a time on a disk that cannot keep up", LeaveStep.REMOVE_DEAD, 1_100, 8],
+  ["a rebalancing stores 8 chunks at a time", LeaveStep.DRAIN, 100, 8],
+])("%s", async (_, step, writeMs, expected) => {
+  const [bytes, file] = [spyOn(MigrationThrottle.prototype, "bytes"), spyOn(MigrationThrottle.prototype, "file")];
+  const { writes, finish } = await migrate(step, writeMs);
+  finish();
+  expect(writes.most).toBe(expected);
+  const throttledAsRebuild = [...bytes.mock.calls, ...file.mock.calls].map((args) => args.at(-1));
+  expect(new Set(throttledAsRebuild)).toEqual(new Set([step === LeaveStep.REMOVE_DEAD]));
+});
+
+test("a rebuild fetches no more chunks than fit into the memory budget", async () => {
+  setProcessMemory("datanode", 128 * MIB);
+  const { writes, finish } = await migrate(LeaveStep.REMOVE_DEAD);
+  finish();
+  expect(writes.most).toBe(4);
+});
+
+test.each(["the new DataNode", "all DataNodes"])("a rebuild survives repeated power cuts of %s", async (whom) => {
+  const { cluster, joining, staying, rows, intactRows, finish } = await migrate(LeaveStep.REMOVE_DEAD);
+  const nodes = whom === "all DataNodes" ? [...staying, joining] : [joining];
+  for (const stored of [30, 100]) {
+    expect(cluster.runtime.advanceUntil(() => cluster.disk(joining).files.names().length >= stored, 300_000)).toBe(true);
+    for (const node of nodes) cluster.cutPower(node);
+    cluster.runtime.advance(1_000);
+    expect(rows().length).toBeWithin(1, CHUNKS);
+    expect(intactRows()).toEqual(rows());
+    for (const node of nodes) cluster.restart(node);
+  }
+  finish();
+  cluster.crash(staying[0]);
+  const { bytes } = await cluster.until((await cluster.client("reader")).read("/a"));
+  expect(checksumOf(bytes)).toBe(checksumOf(CONTENT));
+});
+
+test.each([
+  ["MEMBER", "DOWN", false],
+  ["DRAINING", "UP", false],
+  ["DRAINING", "DOWN", true],
+  ["REPLACED", "DOWN", true],
+])("a move away from a DataNode that is %s and %s is a rebuild: %p", (standing, state, expected) => {
+  const nodes = [{ number: 1, standing: Standing[standing], state: NodeState[state] }, { number: 2 }, { number: 3 }];
+  expect(isRebuild({ nodes }, { from: { nodes: [1, 2] }, to: { nodes: [2, 3] } })).toBe(expected);
+});
+
+test("a rebuild overtakes a long rebalancing, which continues afterwards", () => {
+  const runtime = new FakeRuntime();
+  const partitions = [[2, 3], [2]].map((old) => ({ sets: [old, [1, 2]].map((nodes) => ({ nodes, w: nodes.length, r: 1 })) }));
+  const map = { generation: 1, version: 1, nodes: [], partitions, policy: { chunkSizeBytes: 4 * MIB } };
+  const maps = { map, self: 1, checkPartition: (partition: number) => partitions[partition], numberOfPartition: () => 1 };
+  const chunks = Array.from({ length: 600 }, (_, index) => ({ chunk: `00000000000000ff-${index}`, owner: "/a" }));
+  const call = async (node: number, _: number, { take }) =>
+    take ? { taken: { sizeBytes: node === 1 ? take.chunks.length * 4 * MIB : 0 } } : { map, scanned: { paths: [], chunks } };
+  const workers = new Workers({ runtime, hasClients: () => true });
+  const migration = new PartitionMigration({ runtime, maps, workers, peers: { call, inOrder: (nodes: number[]) => nodes } });
+  const order = (...ordered: number[]) =>
+    migration.order(ordered.map((partition) => ({ partition, number: 1 }))).carried.map(({ done }) => done);
+  order(0);
+  runtime.advance(5_000);
+  order(0, 1);
+  runtime.advance(55_000);
+  expect(order(0, 1)).toEqual([false, true]);
+  runtime.advance(150_000);
+  expect(order(0, 1)).toEqual([true, true]);
+});
+
+test("the window of a rebuild shrinks when chunks become slow, and chunks that were already there do not widen it", () => {
+  const window = new RebuildWindow();
+  const sizeAfter = (tookMs: number, sizeBytes: number) => {
+    for (let count = 0; count < 100; count++) window.record(tookMs, sizeBytes);
+    return window.size;
+  };
+  expect([sizeAfter(1, 0), sizeAfter(100, MIB), sizeAfter(5_000, 0)]).toEqual([8, 64, 8]);
+});
