@@ -14,7 +14,7 @@ import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
 import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../core/wire/blocks.ts";
-import type { NamedChunk } from "../../core/wire/extents.ts";
+import type { PlacedChunk } from "../../core/wire/extents.ts";
 import { type DownloadKind, type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
 
 /** The window doubles after a span that the reader has taken within this time. */
@@ -26,12 +26,6 @@ const SMALL_DOWNLOAD_BYTES = MIB;
 const FIRST_WINDOW_BYTES = 256 * KIB;
 /** A chunk that is larger than any window is never lent. The reader gets copies of this size. */
 const LARGE_PIECE_BYTES = MIB;
-
-/** A chunk, and its place in the content. */
-export interface PlacedChunk extends NamedChunk {
-  readonly index: number;
-  readonly startByte: number;
-}
 
 /** Reads and verifies a span that is not worth reading ahead. It holds no resources, so it need not be called. */
 export type DeferredSpan = () => Promise<Uint8Array>;

@@ -15,11 +15,11 @@ import { replicasOf } from "../../core/cluster/map/map.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
 import type { CacheUse, ChunkRequest, ReadCached } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import { chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
+import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
-import { type DeferredSpan, DownloadWindow, type PlacedChunk } from "./download-window.ts";
+import { type DeferredSpan, DownloadWindow } from "./download-window.ts";
 import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";
 import { isZeros } from "./zeros.ts";
 
@@ -104,16 +104,6 @@ export async function* download(
 export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, read?: ChunkRead): Promise<Uint8Array> {
   const wanted = { ...chunk, start: 0, end: chunk.sizeBytes - 1, ...read, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
   return getChunk(ports, wanted, NEVER_ABORTED, undefined);
-}
-
-/** The chunks of the version in order, beginning with the one that holds the byte at `start`. */
-function* chunksFrom(version: Version, start: number): Generator<PlacedChunk, undefined> {
-  let [index, startByte] = [0, 0];
-  for (const chunk of chunksOf(version)) {
-    if (startByte + chunk.sizeBytes > start) yield { ...chunk, index, startByte };
-    index += 1;
-    startByte += chunk.sizeBytes;
-  }
 }
 
 /**

@@ -64,21 +64,40 @@ export function* chunksOf(version: VersionExtents): Generator<NamedChunk, undefi
   }
 }
 
+/** A chunk with its number and its offset in a version. */
+export interface PlacedChunk extends NamedChunk {
+  readonly index: number;
+  readonly startByte: number;
+}
+
+/** The chunks of a version in order, beginning with the one that holds the byte at `offset`. Earlier ones are not worked out. */
+export function* chunksFrom({ extents, sizeBytes }: VersionExtents, offset: number): Generator<PlacedChunk, undefined> {
+  let [index, startByte] = [0, 0];
+  for (const extent of extents) {
+    const { chunkSizeBytes, checksums, first } = extent;
+    const ownBytes = extent.sizeBytes || sizeBytes - startByte;
+    if (offset < startByte + ownBytes) {
+      const sized = { ...extent, sizeBytes: ownBytes };
+      for (let at = Math.floor(Math.max(offset - startByte, 0) / chunkSizeBytes); ; at += 1) {
+        const chunk = chunkIn(sized, first + at);
+        if (chunk === undefined) break;
+        yield { ...chunk, index: index + at, startByte: startByte + at * chunkSizeBytes };
+      }
+    }
+    index += checksums.length / CHECKSUM_BYTES;
+    startByte += ownBytes;
+  }
+}
+
 /** The chunk that holds the byte at `offset`, and where it begins. Undefined beyond the end, and if the content is inline. */
 export function chunkAt(
   version: VersionExtents,
   offset: number,
 ): { readonly chunk: NamedChunk; readonly startByte: number } | undefined {
-  let startByte = 0;
-  for (const extent of sizedExtents(version)) {
-    if (offset < startByte + extent.sizeBytes) {
-      const at = Math.floor((offset - startByte) / extent.chunkSizeBytes);
-      const chunk = chunkIn(extent, extent.first + at);
-      return chunk && { chunk, startByte: startByte + at * extent.chunkSizeBytes };
-    }
-    startByte += extent.sizeBytes;
-  }
-  return undefined;
+  const [found] = chunksFrom(version, offset);
+  if (found === undefined) return undefined;
+  const { index: _, startByte, ...chunk } = found;
+  return { chunk, startByte };
 }
 
 /** A range of a version as content of its own. Undefined unless the range consists of whole chunks of one extent. */
