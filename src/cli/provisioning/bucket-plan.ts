@@ -30,7 +30,7 @@ export interface BucketScope {
 export interface BucketPlan {
   /** It has only the fields that change. */
   readonly entry: Entry<"buckets">;
-  readonly losses: readonly Error[];
+  readonly losses: readonly { readonly place: Place; readonly why: string }[];
   readonly warnings: readonly string[];
 }
 
@@ -56,9 +56,10 @@ export async function planBucket(scope: BucketScope, stated: Entry<"buckets">): 
   const lost = await checkBucket(target, name, values, stored?.settings, place).catch((error: unknown) => {
     throw place.located(error);
   });
-  const losses = lost.map(([field, loss]) =>
-    place.at(field).mistake(`${loss}, so it needs \`qdfs provision FILE --yes\``, "WRONG_STATE"),
-  );
+  const losses = lost.map(([field, loss]) => ({
+    place: place.at(field),
+    why: `${loss}, so it needs \`qdfs provision FILE --yes\``,
+  }));
   return { entry, losses, warnings };
 }
 

@@ -30,6 +30,8 @@ import { changeOfUsers } from "./user-changes.ts";
 
 /** Many changes wait a second for the caches of gateways, and these waits overlap. */
 const BUCKETS_IN_FLIGHT = 128;
+/** Finding a line parses the file several times, so further losses name only the file, the bucket and the field. */
+const LOCATED_LOSSES_MAX = 10;
 
 export interface Target extends Administrator {
   /** The addresses that the client used to connect. */
@@ -102,7 +104,9 @@ export async function planChanges(target: Target, run: Run): Promise<Plan> {
   const needsAuthor = ofBuckets.some(({ values }) => values.policy !== undefined);
   return {
     differences: [...ofUsers, ...ofBuckets].map((entry) => ({ entry, before: store.find(entry.kind, entry.name) })),
-    losses: bucketPlans.flatMap(({ losses }) => losses),
+    losses: bucketPlans
+      .flatMap(({ losses }) => losses)
+      .map(({ place, why }, index) => (index < LOCATED_LOSSES_MAX ? place : place.withoutLine()).mistake(why, "WRONG_STATE")),
     warnings: [
       ...selected.warnings,
       ...allowed.warnings,

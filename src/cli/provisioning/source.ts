@@ -9,7 +9,7 @@ import { type Environment, readSmallFile, STDIN } from "../../host/local/small-f
 import { formatKey } from "../../host/provisioning/outline.ts";
 import { DEPTH_MAX, parseTomlFile, TOO_DEEP, type TomlFile } from "../config/toml-file.ts";
 
-const SIZE_BYTES_MAX = 4 * 1024 * 1024;
+export const SOURCE_BYTES_MAX: number = 4 * 1024 * 1024;
 export const TEXT_VARIABLE = "QDFS_PROVISION_TEXT";
 
 export interface Source extends TomlFile {
@@ -24,11 +24,11 @@ export interface Source extends TomlFile {
 /** Reads `file`, or else the text in the variable. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function readSource(file: string | undefined, env: Environment): Source {
   if (file === undefined) return parseSource(decodeText(Buffer.from(env.QDFS_PROVISION_TEXT ?? "")), TEXT_VARIABLE, ".");
-  if (file === "-") return parseSource(readSmallFile(STDIN, SIZE_BYTES_MAX), "standard input", ".");
+  if (file === "-") return parseSource(readSmallFile(STDIN, SOURCE_BYTES_MAX), "standard input", ".");
   // The message must not quote the value, which may hold secrets.
   if (/^\s*[[{#].*[=:]/s.test(file) || file.includes("\n"))
     throw new QdfsError("BAD_USAGE", `this is not the name of a provisioning file. Its text belongs in ${TEXT_VARIABLE}`);
-  const source = parseSource(readSmallFile(file, SIZE_BYTES_MAX), file, dirname(file));
+  const source = parseSource(readSmallFile(file, SOURCE_BYTES_MAX), file, dirname(file));
   return /^\/(dev\/(stdin|fd\/)|proc\/)/.test(file) ? source : { ...source, path: resolve(file) };
 }
 
@@ -98,11 +98,15 @@ export class Place {
     return new Place(this.source, [...this.keys, ...keys]);
   }
 
+  withoutLine(): Place {
+    return new Place({ ...this.source, locationOf: () => this.source.name }, this.keys);
+  }
+
   /** An error that begins with the line of this place, or of the nearest table above it that exists. */
   mistake(why: string, code: QdfsError["code"] = "BAD_USAGE"): QdfsError {
     let value: unknown = this.source.root;
     const existing = this.keys.filter((key) => {
-      value = new Map(Object.entries(typeof value === "object" ? (value ?? {}) : {})).get(key);
+      value = typeof value === "object" && value !== null && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
       return value !== undefined;
     });
     const origin = this.source.locationOf(existing);

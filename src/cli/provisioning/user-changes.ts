@@ -1,7 +1,9 @@
 /** Turns the users, groups, policies and service accounts of a provisioning file into one change. Pure. */
+
 import { attachGrant, removeIfUnused } from "../../frontends/console/access/grant-changes.ts";
 import * as changes from "../../frontends/iam/users/changes.ts";
-import { holdersOf, isFromMinio, MINIO_ID_PREFIX } from "../../frontends/iam/users/model.ts";
+import { isAttached } from "../../frontends/iam/users/draft.ts";
+import { isFromMinio, MINIO_ID_PREFIX } from "../../frontends/iam/users/model.ts";
 import { type Entry, type HolderValues, ofKind, pathOfGrant } from "../../host/provisioning/entries.ts";
 import { grantNamed } from "../../host/provisioning/stored-entries.ts";
 import type { Place } from "./source.ts";
@@ -35,11 +37,12 @@ export function changeOfUsers(entries: readonly Entry[], root: Place, isBucket: 
         (all, context) =>
           all[kind].has(name) ? remove(name, place)(all, context) : all,
     );
-  return changes.inOrder(
+  const leaving = ofKind(absent, "users");
+  const revocations = changes.inBatch([
     ...removal("serviceAccounts", ofKind(absent, "service-accounts"), changes.removeServiceAccount),
-    ...removal("users", ofKind(absent, "users"), (user, place) =>
-      changes.inOrder(setRights({ user }, NO_RIGHTS, place, isBucket), changes.removeUser(user)),
-    ),
+    ...removal("users", leaving, (user, place) => setRights({ user }, NO_RIGHTS, place, isBucket)),
+  ]);
+  const rest = changes.inBatch([
     ...removal("groups", ofKind(absent, "groups"), (group, place) =>
       changes.inOrder(setRights({ group }, NO_RIGHTS, place, isBucket), setMembers(group, []), changes.removeGroup(group)),
     ),
@@ -59,7 +62,8 @@ export function changeOfUsers(entries: readonly Entry[], root: Place, isBucket: 
     ...each(ofKind(present, "service-accounts"), putServiceAccount),
     ...each(ofKind(present, "policies"), requireNoGrant),
     ...removal("policies", ofKind(absent, "policies"), changes.removePolicy),
-  );
+  ]);
+  return changes.inOrder(revocations, changes.removeUsers(leaving.map(({ name }) => name)), rest);
 }
 
 function at(place: Place, change: changes.Change): changes.Change {
@@ -69,9 +73,7 @@ function at(place: Place, change: changes.Change): changes.Change {
 /** Whoever has the grant would get the rights of the declared policy. */
 function requireNoGrant({ name }: Entry<"policies">, place: Place): changes.Change {
   return (all) => {
-    if (grantNamed(all, name) === undefined) return all;
-    const { users, groups } = holdersOf(all, name);
-    if (users.length + groups.length === 0) return all;
+    if (grantNamed(all, name) === undefined || !isAttached(all, name)) return all;
     throw place.mistake("a policy of this name stands for a grant of read or write. Choose another name");
   };
 }
@@ -99,7 +101,7 @@ function putUser({ name, values }: Entry<"users">, place: Place): changes.Change
 
 function setMembers(group: string, members: readonly string[]): changes.Change {
   return (all, context) => {
-    const others = changes.requireGroup(all, group).members.filter((member) => !members.includes(member));
+    const others = [...new Set(changes.requireGroup(all, group).members).difference(new Set(members))];
     return changes.inOrder(changes.addToGroup(group, members), changes.removeFromGroup(group, others))(all, context);
   };
 }

@@ -2,17 +2,22 @@
  * Stores grants. A user or a group gets one named policy for each, such as `read-photos-2024`, so that no document that others
  * share is ever edited. A service account has only one policy, which gets the statements.
  */
+
 import { markerOf } from "../../../core/base/register-name.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts.ts";
 import * as changes from "../../iam/users/changes.ts";
-import { holdersOf, type Users } from "../../iam/users/model.ts";
+import { isAttached } from "../../iam/users/draft.ts";
+import type { Users } from "../../iam/users/model.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
 import { isSelectable } from "../../iam/users/sign-ins.ts";
 import type { FolderGrant } from "../models/grant-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
-import { changedMeanwhile, fieldError, type SentFields } from "../requests/fields.ts";
+import { changedMeanwhile, fieldError, fingerprintOf, type SentFields } from "../requests/fields.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "./grant-statements.ts";
+
+/** Folders whose names have no ASCII letters all give a policy the same name. Beyond this count, a digest tells them apart. */
+const NAMESAKES_MAX = 9;
 
 interface WantedGrant {
   readonly path: string;
@@ -59,18 +64,15 @@ export function attachGrant(holder: changes.Holder, { path, level }: FolderGrant
       .slice(0, 100)
       .replace(/-$/, "");
     let name = base;
-    for (let count = 2; !isSamePolicy(policyNamed(before, name)?.text ?? text, text); count++) name = `${base}-${count}`;
+    for (let count = 2; !isSamePolicy(policyNamed(before, name)?.text ?? text, text); count++)
+      name = count <= NAMESAKES_MAX ? `${base}-${count}` : `${base}-${fingerprintOf(`${count}${path}`)}`;
     return changes.inOrder(changes.putPolicy(name, text), changes.attachPolicies(holder, [name]))(before, context);
   };
 }
 
 export function removeIfUnused(name: string): changes.Change {
-  return (before, context) => {
-    const { users, groups } = holdersOf(before, name);
-    return users.length + groups.length === 0 && !isSelectable(before, name)
-      ? changes.removePolicy(name)(before, context)
-      : before;
-  };
+  return (before, context) =>
+    isAttached(before, name) || isSelectable(before, name) ? before : changes.removePolicy(name)(before, context);
 }
 
 export function setGrantOfKey(owner: Owner, accessKey: string, { path, level }: WantedGrant): changes.Change {

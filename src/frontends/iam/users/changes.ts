@@ -2,10 +2,12 @@
  * The changes of users, groups, policies and service accounts. Each function returns a `Change`, which `UserRegister.change`
  * stores. A change that has nothing to do returns its argument, and a refused one throws a UsersError. Pure.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { validateAccessKey, validateSecretKey } from "../../../core/access/s3-keys.ts";
 import { ATTACHED_POLICIES_MAX, USERS_MAX } from "../../../core/limits.ts";
 import type { Random } from "../../../core/ports.ts";
+import { isAttached, replaced, type UsersEntry, withDraft } from "./draft.ts";
 import { limitsOn, lockedLimits, withLock } from "./key-locks.ts";
 import {
   expiredAmong,
@@ -58,6 +60,11 @@ const DESCRIPTION_CHARS_MAX = 1_024;
 /** Applies several changes as one: either all of them are stored, or none. */
 export function inOrder(...changes: readonly Change[]): Change {
   return (before, context) => changes.reduce((users, change) => change(users, context), before);
+}
+
+/** As `inOrder`, for thousands of changes. They work on a draft, so none of them may rely on an earlier state. */
+export function inBatch(changes: readonly Change[]): Change {
+  return (before, context) => withDraft(before, (draft) => changes.reduce((users, change) => change(users, context), draft));
 }
 
 export function drawSecret(random: Random): string {
@@ -129,15 +136,23 @@ export function setUserEnabled(name: string, isEnabled: boolean): Change {
 
 /** Removes the user together with its service accounts and its memberships. */
 export function removeUser(name: string): Change {
+  return (before, context) => removeUsers([requireUser(before, name).name])(before, context);
+}
+
+/** As `removeUser`, for those of the users that exist. */
+export function removeUsers(names: readonly string[]): Change {
   return (before, { nowMs }) => {
-    requireUser(before, name);
+    const removed = new Set(names.filter((name) => before.users.has(name)));
+    if (removed.size === 0) return before;
     const groups = new Map(before.groups);
-    for (const group of before.groups.values())
-      if (group.members.includes(name))
-        groups.set(group.name, { ...group, members: without(group.members, [name]), updatedAtMs: nowMs });
-    const serviceAccounts = new Map([...before.serviceAccounts].filter(([, { user }]) => user !== name));
-    const keyLocks = before.keyLocks?.filter(({ user }) => user !== name);
-    return { ...before, users: withoutEntry(before.users, name), groups, serviceAccounts, keyLocks };
+    for (const group of before.groups.values()) {
+      const members = group.members.filter((name) => !removed.has(name));
+      if (members.length < group.members.length) groups.set(group.name, { ...group, members, updatedAtMs: nowMs });
+    }
+    const users = new Map([...before.users].filter(([name]) => !removed.has(name)));
+    const serviceAccounts = new Map([...before.serviceAccounts].filter(([, { user }]) => !removed.has(user)));
+    const keyLocks = before.keyLocks?.filter(({ user }) => !removed.has(user));
+    return { ...before, users, groups, serviceAccounts, keyLocks };
   };
 }
 
@@ -171,7 +186,7 @@ export function removeGroup(name: string): Change {
   return (before) => {
     const { members } = requireGroup(before, name);
     if (members.length > 0) refuse("GroupNotEmpty", `the group ${name} still has members: ${someOf(members)}`);
-    return { ...before, groups: withoutEntry(before.groups, name) };
+    return { ...before, groups: replaced(before.groups, name, undefined) };
   };
 }
 
@@ -193,10 +208,12 @@ export function removePolicy(name: string): Change {
     requirePolicy(before, name);
     if (!before.policies.has(name) && BUILT_IN_POLICIES.has(name))
       refuse("PolicyIsBuiltIn", `the policy ${name} is built in, and cannot be removed`);
-    const { users, groups } = holdersOf(before, name);
-    const holders = [...users, ...groups.map((group) => `the group ${group}`)];
-    if (holders.length > 0) refuse("PolicyInUse", `the policy ${name} is still attached to ${someOf(holders)}`);
-    return withReview({ ...before, policies: withoutEntry(before.policies, name) }, name, false);
+    if (isAttached(before, name)) {
+      const { users, groups } = holdersOf(before, name);
+      const holders = [...users, ...groups.map((group) => `the group ${group}`)];
+      refuse("PolicyInUse", `the policy ${name} is still attached to ${someOf(holders)}`);
+    }
+    return withReview({ ...before, policies: replaced(before.policies, name, undefined) }, name, false);
   };
 }
 
@@ -249,14 +266,14 @@ export function updateServiceAccount(accessKey: string, settings: ServiceAccount
     const all = withLock(before, account, limitsOn(account).filter(isLocked));
     if (keepsAccess && keeps("name", "description", "policy")) return all;
     const updatedAtMs = keepsAccess ? old.updatedAtMs : Math.max(nowMs, old.updatedAtMs + 1);
-    return { ...all, serviceAccounts: new Map(all.serviceAccounts).set(accessKey, { ...account, updatedAtMs }) };
+    return { ...all, serviceAccounts: replaced(all.serviceAccounts, accessKey, { ...account, updatedAtMs }) };
   };
 }
 
 export function removeServiceAccount(accessKey: string): Change {
   return (before) => {
     const account = requireServiceAccount(before, accessKey);
-    return withLock({ ...before, serviceAccounts: withoutEntry(before.serviceAccounts, accessKey) }, account, []);
+    return withLock({ ...before, serviceAccounts: replaced(before.serviceAccounts, accessKey, undefined) }, account, []);
   };
 }
 
@@ -340,24 +357,23 @@ export function checkedName(kind: string, name: string): string {
 }
 
 /** Replaces an entry and sets its update time. Returns `entries` itself if the entry has not changed. */
-function updated<Entry extends { readonly updatedAtMs: number }>(
+function updated<Entry extends UsersEntry>(
   entries: ReadonlyMap<string, Entry>,
   name: string,
   entry: Entry,
   nowMs: number,
 ): ReadonlyMap<string, Entry> {
-  return isDeepStrictEqual(entries.get(name), entry) ? entries : new Map(entries).set(name, { ...entry, updatedAtMs: nowMs });
+  return isDeepStrictEqual(entries.get(name), entry) ? entries : replaced(entries, name, { ...entry, updatedAtMs: nowMs });
 }
 
-function withEntry<Entry>(entries: ReadonlyMap<string, Entry>, name: string, entry: Entry, kind: string): Map<string, Entry> {
+function withEntry<Entry extends UsersEntry>(
+  entries: ReadonlyMap<string, Entry>,
+  name: string,
+  entry: Entry,
+  kind: string,
+): ReadonlyMap<string, Entry> {
   if (!entries.has(name) && entries.size >= USERS_MAX) refuse("LimitExceeded", `a cluster can have at most ${USERS_MAX} ${kind}`);
-  return new Map(entries).set(name, entry);
-}
-
-function withoutEntry<Entry>(entries: ReadonlyMap<string, Entry>, name: string): Map<string, Entry> {
-  const rest = new Map(entries);
-  rest.delete(name);
-  return rest;
+  return replaced(entries, name, entry);
 }
 
 function union(names: readonly string[], more: readonly string[]): string[] {

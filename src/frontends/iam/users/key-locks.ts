@@ -1,5 +1,7 @@
 /** Records which limits of a service account a manager has set, so that its owner cannot lift them. Pure. */
+
 import { isDeepStrictEqual } from "node:util";
+import { findLock, replacedLock } from "./draft.ts";
 import { KEY_LIMITS, type KeyLimit, type KeyLock, type ServiceAccount, type Users } from "./model.ts";
 
 /** The limits that the service account has, whoever has set them. */
@@ -10,16 +12,16 @@ export function limitsOn({ isEnabled, policy, expiresAtMs }: ServiceAccount): re
 
 /** The limits that a manager has set. Version 0.3.0 changes accounts without their locks, so a lock may name a lifted limit. */
 export function lockedLimits({ keyLocks = [] }: Users, account: ServiceAccount): readonly KeyLimit[] {
-  const lock = keyLocks.find(({ accessKey, user }) => accessKey === account.accessKey && user === account.user);
-  return limitsOn(account).filter((limit) => lock?.limits.includes(limit));
+  const lock = findLock(keyLocks, account.accessKey);
+  return limitsOn(account).filter((limit) => lock?.user === account.user && lock.limits.includes(limit));
 }
 
 /** Replaces the lock of an access key. Without limits, it removes the lock. Returns `all` itself if nothing changes. */
 export function withLock(all: Users, { accessKey, user }: Omit<KeyLock, "limits">, limits: readonly KeyLimit[]): Users {
   const { keyLocks = [] } = all;
-  const old = keyLocks.find((one) => one.accessKey === accessKey);
+  const old = findLock(keyLocks, accessKey);
   const lock = limits.length === 0 ? undefined : { accessKey, user, limits };
-  return isDeepStrictEqual(old, lock) ? all : { ...all, keyLocks: keyLocks.filter((one) => one !== old).concat(lock ?? []) };
+  return isDeepStrictEqual(old, lock) ? all : { ...all, keyLocks: replacedLock(keyLocks, old, lock) };
 }
 
 /** Locks every limit of these service accounts. */
