@@ -1,6 +1,9 @@
 /** The limits that users meet, with the values of the source. Most others only bound queues and caches. */
+
 import { CLIENT_PING_TIMEOUT_MS } from "../../adapters/transport/grpc/options.ts";
 import { MESSAGE_TIMEOUT_MS } from "../../adapters/transport/grpc/pulled-call.ts";
+import { DEPTH_MAX } from "../../cli/config/toml-file.ts";
+import { SOURCE_BYTES_MAX } from "../../cli/provisioning/source.ts";
 import { formatCount, formatDuration, formatRoundSize } from "../../core/base/units.ts";
 import {
   ACCOUNTS_MAX,
@@ -14,6 +17,7 @@ import {
   FILE_QUEUE_MAX,
   FREE_BYTES_MIN,
   HEADERS_BYTES_MAX,
+  HTTP_HEAD_BYTES_MAX,
   INLINE_BYTES_MAX,
   MESSAGE_BYTES_MAX,
   METADATA_BYTES_MAX,
@@ -37,6 +41,7 @@ import {
 } from "../../core/limits.ts";
 import { CREDENTIALS_MAX } from "../../frontends/files-service/clients.ts";
 import { UNARY_BYTES_MAX } from "../../frontends/files-service/front-end.ts";
+import { TOKEN_LENGTH_MAX } from "../../frontends/iam/oidc/token.ts";
 import { S3_HEADERS_MAX } from "../../frontends/s3/connections.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 
@@ -56,6 +61,9 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "the default timeout of an operation": time(OPERATION_BUDGET_MS),
   },
   S3: {
+    "an object key, in UTF-8; a longer one is accepted while `/BUCKET/KEY` fits into a path": "1,024 bytes",
+    "the URL and the headers of a request together": size(HTTP_HEAD_BYTES_MAX),
+    "a token from an OpenID Connect provider": size(TOKEN_LENGTH_MAX),
     "an object that is uploaded in one request": size(FILE_BYTES_MAX),
     // The last chunk of each part is not full. In the worst case, that wastes one chunk in four.
     "an object that is uploaded in parts": `${(FILE_BYTES_MAX * 0.75) / 2 ** 40} TiB`,
@@ -84,6 +92,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "S3 users, groups, named policies and service accounts, each": count(USERS_MAX),
     "the compressed size of all users, groups, named policies and service accounts": size(USERS_BYTES_MAX),
     "policies attached to one user or group": count(ATTACHED_POLICIES_MAX),
+    "a provisioning file": `${size(SOURCE_BYTES_MAX)}, nested ${DEPTH_MAX} levels deep`,
     "subjects in the record of recent sign-ins": count(RECENT_SIGN_INS_MAX),
     "the weight of a DataNode": count(NODE_WEIGHT_MAX),
     "the name of a zone": `${count(ZONE_CHARS_MAX)} characters`,
@@ -98,7 +107,8 @@ export function limitsPage(): readonly Block[] {
     ["# Limits"],
     wrap(`These are the fixed limits of qdfs.
       See also the [defaults of flags](commands.md), [what qdfs does not do](../../README.md#what-it-does-not-do), and the
-      [known limits of a cluster](capacity.md#known-limits).`),
+      [known limits of a cluster](capacity.md#known-limits). Writes to one key compete: with 200 concurrent writers on three
+      machines, 3 to 5 % of the requests get the status 500, and must be retried.`),
     ...Object.entries(GROUPS).flatMap(([title, limits]) => [
       [`## ${title}`],
       markdownTable(["what", "limit"], Object.entries(limits)),
