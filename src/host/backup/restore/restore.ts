@@ -3,6 +3,7 @@
  * policies and bucket settings, and files last, so that no file is ever less protected than it will be in the end.
  */
 
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
@@ -19,7 +20,7 @@ import { type IdentityPlan, planIdentities, restoreIdentities, usersIn } from ".
 import { bucketIn, type Placement } from "../settings/placement.ts";
 import { type BucketPlan, planBucket, type Stores } from "../settings/plan-buckets.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
-import { openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
+import { BUCKETS_IN_FLIGHT, openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
 import { restoreProvisionRecord } from "../settings/saved-record.ts";
 import { parseSavedSettings, type SavedSettings } from "../settings/saved-settings.ts";
 import { savedSecrets, UserHistory, withRestoredUsers } from "../settings/user-history.ts";
@@ -232,6 +233,8 @@ async function planBuckets(
   for (const { name } of stores.present.buckets)
     if (!names.has(name) && (await hasLines(source, `/${name}/`)) !== "no") names.add(name);
   const plans: BucketPlan[] = [];
-  for (const name of names) plans.push(await planBucket(stores, situation, name, [name], placement));
+  await forEachConcurrently([...names].entries(), BUCKETS_IN_FLIGHT, async ([index, name]) => {
+    plans[index] = await planBucket(stores, situation, name, [name], placement);
+  });
   return plans;
 }

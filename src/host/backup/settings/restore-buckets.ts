@@ -27,7 +27,7 @@ import { usersIn } from "./identities.ts";
 import type { BucketPlan } from "./plan-buckets.ts";
 import { findBucket, type SavedPolicy, type SavedSettings } from "./saved-settings.ts";
 
-const BUCKETS_IN_FLIGHT = 16;
+export const BUCKETS_IN_FLIGHT = 16;
 
 /**
  * `present` includes the restored keys and users. The policies come first, because a repeated restore skips a bucket once it
