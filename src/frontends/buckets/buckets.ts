@@ -18,6 +18,7 @@ import type { NamesOptions, VersionId } from "../../client/objects.ts";
 import { requireRole, WRITERS } from "../../core/access/table.ts";
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { inSlices } from "../../core/base/concurrency/slices.ts";
 import { codeOf, isOperatingFailure, lostRace } from "../../core/base/errors.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { bucketName, fileOf, leftOutName, markerOf, multipartIdOf, policyName } from "../../core/base/register-name.ts";
@@ -52,9 +53,24 @@ import { isViewName, VIEW_NAME_RULE } from "./view-name.ts";
 const CHANGE_TRIES_MAX = 100;
 /** How long the final check of a deletion waits for a complete listing, and its pause between two attempts. */
 const RECHECK = { timeoutMs: 15_000, pauseMs: 250 };
+/** A listing reads the settings of so many buckets at a time. */
+const READ_AT_ONCE = 128;
 
 export interface Bucket extends BucketSettings {
   readonly name: string;
+}
+
+/** Selects a part of a listing. Only the settings of that part are read. */
+export interface BucketSelection {
+  /** Only the buckets whose names sort after this one. */
+  readonly after?: string;
+  readonly limit?: number;
+  readonly accepts?: (name: string) => boolean;
+}
+
+/** Lets several checks share one listing. */
+export interface BucketLister {
+  list(): Promise<readonly Bucket[]>;
 }
 
 /** Gets the settings before the change, and returns the settings that change. */
@@ -462,17 +478,41 @@ export class Buckets {
     return false;
   }
 
-  /** The buckets that the client may see. @throws BucketError ServiceUnavailable */
-  async list(): Promise<readonly Bucket[]> {
-    const names: string[] = [];
-    const listing = this.#client.list(ROOT);
-    for await (const { path, directory } of listing) if (directory && !path.includes("/", 1)) names.push(path.slice(1));
-    requireComplete(listing.incomplete);
-    const found = names.map(async (name): Promise<readonly Bucket[]> => {
+  /** The buckets that the client may see, sorted by name. @throws BucketError ServiceUnavailable */
+  async list({
+    after = "",
+    limit = Number.POSITIVE_INFINITY,
+    accepts = () => true,
+  }: BucketSelection = {}): Promise<readonly Bucket[]> {
+    const read = async (name: string): Promise<readonly Bucket[]> => {
       const settings = (await this.readSettings(name)) ?? (await this.#directory(name))?.settings;
       return settings === undefined ? [] : [{ name, ...settings }];
-    });
-    return (await Promise.all(found)).flat();
+    };
+    const found: Bucket[] = [];
+    for await (const names of this.#topDirectories(after, limit))
+      for await (const slice of inSlices(this.#runtime.timers, names.filter(accepts), Math.min(limit, READ_AT_ONCE))) {
+        found.push(...(await Promise.all(slice.map(read))).flat());
+        if (found.length >= limit) return found.slice(0, limit);
+      }
+    return found;
+  }
+
+  /** Yields the names of the top-level directories in pages. These grow, because the caller may skip most names. */
+  async *#topDirectories(afterName: string, firstLimit: number): AsyncGenerator<readonly string[], undefined> {
+    let after = afterName && `/${afterName}`;
+    for (let limit = firstLimit; ; limit *= 4) {
+      const listing = this.#client.list(ROOT, { after, ...(Number.isFinite(limit) && { limit }) });
+      const names: string[] = [];
+      let count = 0;
+      for await (const { path, directory } of listing) {
+        if (directory && !path.includes("/", 1)) names.push(path.slice(1));
+        after = path;
+        count += 1;
+      }
+      requireComplete(listing.incomplete);
+      yield names;
+      if (count < limit) return;
+    }
   }
 
   /** Yields the names from all pages of a listing. @throws BucketError ServiceUnavailable */

@@ -5,7 +5,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isBucketName, isListedBucket } from "./bucket-name.ts";
-import { Buckets } from "./buckets.ts";
+import { type BucketLister, Buckets } from "./buckets.ts";
 import { isViewName } from "./view-name.ts";
 
 interface InvalidBucket {
@@ -17,8 +17,12 @@ interface InvalidBucket {
 }
 
 /** Returns undefined if the client may not list the buckets, or a part of the cluster does not answer. */
-export async function invalidBuckets(client: Client, runtime: Runtime): Promise<readonly InvalidBucket[] | undefined> {
-  const all = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+export async function invalidBuckets(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly InvalidBucket[] | undefined> {
+  const all = await lister.list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
   return all
     ?.filter(({ name }) => !isBucketName(name) || isViewName(name))
     .map((one) => ({ path: `/${one.name}`, isListed: isListedBucket(one), ...(isViewName(one.name) && { hidesView: true }) }));

@@ -7,15 +7,19 @@ import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import type { KeepingBucket } from "../../core/doctor/observations.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { Buckets } from "./buckets.ts";
+import { type BucketLister, Buckets } from "./buckets.ts";
 import { versionedUsage } from "./usage.ts";
 
 /** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
-export async function keepingBuckets(client: Client, runtime: Runtime): Promise<readonly KeepingBucket[] | undefined> {
+export async function keepingBuckets(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly KeepingBucket[] | undefined> {
   if (!hasFeature(client.map, "mirrorKeep")) return [];
   const found: KeepingBucket[] = [];
   try {
-    for (const { name, keep, copyOf } of await new Buckets(client, runtime).list()) {
+    for (const { name, keep, copyOf } of await lister.list()) {
       const forMs = ownKeepMs(keep);
       if (forMs === undefined) continue;
       const { noncurrentBytes } = await versionedUsage(client, `/${name}`, [{ fromMs: 0 }]);

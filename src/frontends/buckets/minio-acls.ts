@@ -11,7 +11,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { Buckets } from "./buckets.ts";
+import { type BucketLister, Buckets } from "./buckets.ts";
 
 export type AclSettings = Pick<BucketSettings, "hasMinioAcls" | "publicAccessBlock">;
 
@@ -51,8 +51,12 @@ export interface UnprotectedBucket {
  * The buckets that an earlier release has copied from a MinIO directory, and for which nobody has chosen since. Undefined: the
  * buckets cannot be listed.
  */
-export async function movedWithAcls(client: Client, runtime: Runtime): Promise<readonly UnprotectedBucket[] | undefined> {
-  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+export async function movedWithAcls(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly UnprotectedBucket[] | undefined> {
+  const buckets = await lister.list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
   return buckets
     ?.filter(({ importedFrom, hasMinioAcls }) => importedFrom?.startsWith("/") && !hasMinioAcls)
     .map((one) => ({ bucket: one.name, usesPublicAcls: usesPublicAcls(one) }));

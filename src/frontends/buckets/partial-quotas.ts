@@ -5,7 +5,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { hasPartialQuota } from "./bucket-sizes.ts";
-import { Buckets } from "./buckets.ts";
+import { type BucketLister, Buckets } from "./buckets.ts";
 import { versionedUsage } from "./usage.ts";
 
 interface PartialQuota {
@@ -17,10 +17,14 @@ interface PartialQuota {
 }
 
 /** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
-export async function partialQuotas(client: Client, runtime: Runtime): Promise<readonly PartialQuota[] | undefined> {
+export async function partialQuotas(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly PartialQuota[] | undefined> {
   const found: PartialQuota[] = [];
   try {
-    for (const { name, versioned, quotaBytes = 0 } of (await new Buckets(client, runtime).list()).filter(hasPartialQuota)) {
+    for (const { name, versioned, quotaBytes = 0 } of (await lister.list()).filter(hasPartialQuota)) {
       const {
         currentBytes,
         noncurrentBytes,

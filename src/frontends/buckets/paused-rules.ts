@@ -4,7 +4,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { Buckets } from "./buckets.ts";
+import { type BucketLister, Buckets } from "./buckets.ts";
 
 export function countPaused({
   lifecycle,
@@ -21,7 +21,11 @@ export function hasPausedRules(settings: BucketSettings): boolean {
 }
 
 /** For `qdfs doctor`. Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
-export async function bucketsWithPausedRules(client: Client, runtime: Runtime): Promise<readonly string[] | undefined> {
-  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+export async function bucketsWithPausedRules(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly string[] | undefined> {
+  const buckets = await lister.list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
   return buckets?.filter(hasPausedRules).map(({ name }) => name);
 }

@@ -6,7 +6,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import { aclsInForce } from "../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type Bucket, Buckets } from "./buckets.ts";
+import { type Bucket, type BucketLister, Buckets } from "./buckets.ts";
 
 export interface PublicAcls {
   /** One sentence that names the bucket. */
@@ -32,6 +32,10 @@ export function publicAclsOf(buckets: readonly Bucket[]): readonly PublicAcls[] 
 }
 
 /** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
-export async function publicAcls(client: Client, runtime: Runtime): Promise<readonly PublicAcls[] | undefined> {
-  return await new Buckets(client, runtime).list().then(publicAclsOf, (error: unknown) => ignoreFailure(asQdfsError(error)));
+export async function publicAcls(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly PublicAcls[] | undefined> {
+  return await lister.list().then(publicAclsOf, (error: unknown) => ignoreFailure(asQdfsError(error)));
 }

@@ -15,7 +15,7 @@ import type { FileVersion } from "../../client/types.ts";
 import { assert, ignoreFailure } from "../../core/base/errors.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isListedBucket } from "../buckets/bucket-name.ts";
-import type { Buckets } from "../buckets/buckets.ts";
+import type { Bucket, BucketSelection } from "../buckets/buckets.ts";
 import { NULL } from "../buckets/versions.ts";
 import { isPublicObject } from "../s3-protocol/canned-acl.ts";
 import { versionIfAny } from "../s3-protocol/find-version.ts";
@@ -163,11 +163,12 @@ export class Authorizer {
   }
 
   /** The buckets that the caller may see. A user without `ListAllMyBuckets` sees those that its policies name, as in MinIO. */
-  async visibleBuckets(): Promise<Awaited<ReturnType<Buckets["list"]>>> {
+  async visibleBuckets(selection: BucketSelection = {}): Promise<readonly Bucket[]> {
     const { caller, session } = this.#conditionContext.signer ?? {};
-    const listedBy = async ({ buckets }: ClusterAccess) => (await buckets.list()).filter(isListedBucket);
+    const listedBy = ({ buckets }: ClusterAccess, part: BucketSelection, isVisible: (name: string) => boolean) =>
+      buckets.list({ ...part, accepts: (name) => isListedBucket({ name }) && part.accepts?.(name) !== false && isVisible(name) });
     const need = { action: "ListAllMyBuckets", bucket: "", key: "" } as const;
-    if (caller?.kind !== "user" || (await this.allows(need))) return await listedBy(await this.permit());
+    if (caller?.kind !== "user" || (await this.allows(need))) return await listedBy(await this.permit(), selection, () => true);
     const rights = userRightsOf(caller, session);
     const account = this.#owners.usersAccount;
     const isNamed = (bucket: string): boolean =>
@@ -178,8 +179,10 @@ export class Authorizer {
         return ruleOn(rights, { ...question, valuesOf })?.isAllowed;
       });
     const mayList = account !== undefined && rights.granting.length > 0 && !isDenied(rights, this.#questionFor(need, undefined));
-    const visible = mayList ? (await listedBy(this.#owners.storeFor(account))).filter(({ name }) => isNamed(name)) : [];
-    if (visible.length === 0) await this.require(need);
+    const named = async (part: BucketSelection) => (mayList ? await listedBy(this.#owners.storeFor(account), part, isNamed) : []);
+    const visible = await named(selection);
+    // An empty page is refused only if the user sees no bucket at all.
+    if (visible.length === 0 && (await named({ limit: 1 })).length === 0) await this.require(need);
     return visible;
   }
 

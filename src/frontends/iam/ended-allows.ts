@@ -5,7 +5,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { listedKeys } from "./listed-keys.ts";
-import { allPolicies } from "./policy/authors.ts";
+import { allPolicies, type PolicyReader } from "./policy/authors.ts";
 import { bindsAllKeys } from "./policy/decide.ts";
 import type { StoredPolicy } from "./policy/policies.ts";
 import { isSubjectOf } from "./provider-roles.ts";
@@ -30,9 +30,13 @@ export function allowsEarlierUser(policy: StoredPolicy, user: User): boolean {
 }
 
 /** Undefined: the client may not list the users, or a part of the cluster does not answer. */
-export async function endedAllows(client: Client, runtime: Runtime): Promise<readonly EndedAllow[] | undefined> {
+export async function endedAllows(
+  client: Client,
+  runtime: Runtime,
+  readPolicies: PolicyReader = () => allPolicies(client, runtime),
+): Promise<readonly EndedAllow[] | undefined> {
   try {
-    const policies = (await allPolicies(client, runtime)).filter(([, policy]) => allowedNames(policy).length > 0);
+    const policies = (await readPolicies()).filter(([, policy]) => allowedNames(policy).length > 0);
     if (policies.length === 0) return [];
     const [{ keys }, all] = await Promise.all([listedKeys(client, runtime), readUsers(client, runtime)]);
     return policies.flatMap(([bucket, policy]) =>

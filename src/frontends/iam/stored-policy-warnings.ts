@@ -1,22 +1,38 @@
 /** Collects the warnings about all policies that a cluster has stored. */
 
 import type { Client } from "../../client/client.ts";
+import { inSlices } from "../../core/base/concurrency/slices.ts";
 import { isExpected } from "../../core/base/errors.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
-import { allPolicies } from "./policy/authors.ts";
+import { allPolicies, type PolicyReader } from "./policy/authors.ts";
 import { policyWarnings } from "./policy/warnings.ts";
 import { readSnapshot } from "./users/account.ts";
-import { usersPolicyWarnings } from "./users/policy-warnings.ts";
+import { usersPolicyChecks } from "./users/policy-warnings.ts";
 import type { UsersRuntime } from "./users/register.ts";
 
+/** So many policies take a few milliseconds. */
+const CHECKED_AT_ONCE = 32;
+
 /** Policies that the client cannot read are left out. */
-export async function storedPolicyWarnings(client: Client, runtime: UsersRuntime): Promise<readonly string[]> {
-  const ofBuckets = (await allPolicies(client, runtime).catch(unreadable)) ?? [];
+export async function storedPolicyWarnings(
+  client: Client,
+  runtime: UsersRuntime,
+  readPolicies: PolicyReader = () => allPolicies(client, runtime),
+): Promise<readonly string[]> {
+  const ofBuckets = (await readPolicies().catch(unreadable)) ?? [];
   const snapshot = hasFeature(client.map, "users") ? await readSnapshot(client, runtime).catch(unreadable) : undefined;
-  return [
-    ...ofBuckets.flatMap(([bucket, policy]) => policyWarnings(`the policy of the bucket ${bucket}`, policy)),
-    ...(snapshot === undefined ? [] : usersPolicyWarnings(snapshot.users)),
+  const checks = [
+    ...ofBuckets.map(
+      ([bucket, policy]) =>
+        () =>
+          policyWarnings(`the policy of the bucket ${bucket}`, policy),
+    ),
+    ...(snapshot === undefined ? [] : usersPolicyChecks(snapshot.users)),
   ];
+  const warnings: string[] = [];
+  for await (const slice of inSlices(runtime.timers, checks, CHECKED_AT_ONCE))
+    warnings.push(...slice.flatMap((check) => check()));
+  return warnings;
 }
 
 function unreadable(error: unknown): undefined {

@@ -48,7 +48,7 @@ export async function readBuckets(client: Client, runtime: Runtime): Promise<Rea
     const policy = await policies.of(name);
     if (policy !== undefined) found.set(name, policy);
   });
-  const lapsed = new Set(found.size === 0 ? [] : (await lapsedPolicies(client, runtime))?.map(({ bucket }) => bucket));
+  const lapsed = new Set((await lapsedPolicies(client, runtime, async () => [...found]))?.map(({ bucket }) => bucket));
   return new Map(
     all.map((settings) => {
       const { name } = settings;

@@ -20,7 +20,7 @@ import { purgeableBytes } from "../../buckets/purgeable.ts";
 import { unfinishedRestores } from "../../buckets/restore-record.ts";
 import { unboundRulesOf } from "../../buckets/unbound-rules.ts";
 import { endedAllows } from "../../iam/ended-allows.ts";
-import { lapsedPolicies } from "../../iam/policy/authors.ts";
+import { allPolicies, lapsedPolicies, type PolicyReader } from "../../iam/policy/authors.ts";
 import { publicWrites } from "../../iam/reach/public.ts";
 import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
 import { usersProblem } from "../../iam/users/account.ts";
@@ -40,26 +40,31 @@ export async function examineSettings(
     const isReadable = outcomeOf(observations.map, live).unreadable.length === 0;
     return isReadable ? { publicWrites: await publicWrites(client, runtime) } : undefined;
   }
-  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+  // All checks share one read of the buckets and of their policies.
+  const listing = new Buckets(client, runtime).list();
+  const lister = { list: () => listing };
+  let policies: ReturnType<PolicyReader> | undefined;
+  const readPolicies: PolicyReader = () => (policies ??= allPolicies(client, runtime, lister));
+  const buckets = await listing.catch((error: unknown) => ignoreFailure(asQdfsError(error)));
   return {
-    publicWrites: await publicWrites(client, runtime),
+    publicWrites: await publicWrites(client, runtime, lister),
     purgeableBytes: mayNeedAutoPurge(observations) ? await purgeableBytes(client, runtime) : undefined,
-    publicAcls: await publicAcls(client, runtime),
-    endedAllows: await endedAllows(client, runtime),
-    lapsedPolicies: await lapsedPolicies(client, runtime),
-    invalidBuckets: await invalidBuckets(client, runtime),
+    publicAcls: await publicAcls(client, runtime, lister),
+    endedAllows: await endedAllows(client, runtime, readPolicies),
+    lapsedPolicies: await lapsedPolicies(client, runtime, readPolicies),
+    invalidBuckets: await invalidBuckets(client, runtime, lister),
     leftoverBuckets: buckets && (await allLeftovers(client, runtime, buckets)),
-    keeping: await keepingBuckets(client, runtime),
-    partialQuotas: await partialQuotas(client, runtime),
-    policyWarnings: await storedPolicyWarnings(client, runtime),
-    withPausedRules: await bucketsWithPausedRules(client, runtime),
+    keeping: await keepingBuckets(client, runtime, lister),
+    partialQuotas: await partialQuotas(client, runtime, lister),
+    policyWarnings: await storedPolicyWarnings(client, runtime, readPolicies),
+    withPausedRules: await bucketsWithPausedRules(client, runtime, lister),
     unfinishedRestores: await unfinishedRestores(client),
     withLeftOut: buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name),
     unboundRules: buckets?.flatMap(unboundRulesOf),
-    movedWithAcls: await movedWithAcls(client, runtime),
+    movedWithAcls: await movedWithAcls(client, runtime, lister),
     usersProblem: await usersProblem(client, runtime),
     inheritsWebhookFormat: await inheritsWebhookFormat(client),
     provisionProblems: await provisionProblems(client),
-    refusals: await webhookRefusals(client, runtime),
+    refusals: await webhookRefusals(client, runtime, lister),
   };
 }

@@ -4,20 +4,23 @@
  */
 
 import type { Client } from "../../../client/client.ts";
-import { inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { inSlices } from "../../../core/base/concurrency/slices.ts";
 import { codeOf, isExpected } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { OPEN_USERS_AUTHOR } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { Buckets } from "../../buckets/buckets.ts";
+import { type BucketLister, Buckets } from "../../buckets/buckets.ts";
 import { S3Keys } from "../keys/s3-keys.ts";
 import type { Caller } from "./decide.ts";
 import { isAuthor, Policies, type StoredPolicy } from "./policies.ts";
 
 type Ports = Pick<Runtime, "clock" | "timers" | "random">;
 
-const BOUNDS = { count: 16, weight: Number.POSITIVE_INFINITY };
+const READ_AT_ONCE = 32;
+
+/** Stands for `allPolicies`, so that several checks can share one result. */
+export type PolicyReader = () => Promise<readonly (readonly [string, StoredPolicy])[]>;
 
 /** A policy whose Allow statements are not in force. */
 export interface LapsedPolicy {
@@ -31,10 +34,13 @@ export interface LapsedPolicy {
 }
 
 /** Sorted by bucket. Policies that this version cannot parse are left out. */
-export async function allPolicies(client: Client, runtime: Ports): Promise<readonly (readonly [string, StoredPolicy])[]> {
+export async function allPolicies(
+  client: Client,
+  runtime: Ports,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly (readonly [string, StoredPolicy])[]> {
   if (!hasFeature(await client.refreshMap(), "bucketPolicies")) return [];
-  const buckets = new Buckets(client, runtime);
-  const policies = new Policies(client, runtime, buckets);
+  const policies = new Policies(client, runtime, new Buckets(client, runtime));
   const found: [string, StoredPolicy][] = [];
   const read = async ({ name }: { readonly name: string }): Promise<void> => {
     try {
@@ -44,14 +50,18 @@ export async function allPolicies(client: Client, runtime: Ports): Promise<reado
       if (codeOf(error) !== "CORRUPT") throw error;
     }
   };
-  await inParallel(await buckets.list(), BOUNDS, () => 1, read);
+  for await (const slice of inSlices(runtime.timers, await lister.list(), READ_AT_ONCE)) await Promise.all(slice.map(read));
   return found.sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 /** Undefined: it is not known, because the client may not list the S3 keys, or a part of the cluster does not answer. */
-export async function lapsedPolicies(client: Client, runtime: Ports): Promise<readonly LapsedPolicy[] | undefined> {
+export async function lapsedPolicies(
+  client: Client,
+  runtime: Ports,
+  readPolicies: PolicyReader = () => allPolicies(client, runtime),
+): Promise<readonly LapsedPolicy[] | undefined> {
   try {
-    const granting = (await allPolicies(client, runtime)).filter(([, one]) => one.statements.length > one.denies.length);
+    const granting = (await readPolicies()).filter(([, one]) => one.statements.length > one.denies.length);
     if (granting.length === 0) return [];
     const nowMs = client.timeMs();
     const s3Keys = new S3Keys(client, runtime);

@@ -224,12 +224,16 @@ function parsePrincipal(text: string): string {
   throw malformed(`Invalid principal in policy: ${text}. A principal is ${forms}.`);
 }
 
+/** Most names in policies have no wildcard, and need not be compared with every action. */
+const ACTIONS_BY_NAME: ReadonlyMap<string, Action> = new Map(ACTIONS.map((action) => [`s3:${action.toLowerCase()}`, action]));
+
 function actionsOf(names: readonly string[], { Action }: StatementSource): ReadonlySet<Action> {
   const named = new Set<Action>();
   for (const name of names) {
     const pattern = parsePattern(name.toLowerCase(), { hasWildcards: true, hasVariables: false });
     const isNamed = (action: string): boolean => matches(pattern, `s3:${action.toLowerCase()}`);
-    const found = ACTIONS.filter(isNamed);
+    const exact = ACTIONS_BY_NAME.get(name.toLowerCase());
+    const found = exact === undefined ? ACTIONS.filter(isNamed) : [exact];
     if (found.length === 0 && !UNSERVED_ACTIONS.some(isNamed)) throw malformed(`Policy has invalid action: ${name}.`);
     for (const action of found) named.add(action);
   }

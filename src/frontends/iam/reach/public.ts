@@ -4,7 +4,7 @@ import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { combined, formatReach, mayChange, type Reach, type Region } from "../../../core/views/reach.ts";
-import { Buckets } from "../../buckets/buckets.ts";
+import { type BucketLister, Buckets } from "../../buckets/buckets.ts";
 import { AccessKeys } from "../access-keys.ts";
 import type { AuditedBucket } from "../effective-grants.ts";
 import { listedKeys } from "../listed-keys.ts";
@@ -57,10 +57,14 @@ interface PublicWrite {
 }
 
 /** The buckets that can be changed without a key. Those that the client cannot examine are left out. */
-export async function publicWrites(client: Client, runtime: Runtime): Promise<readonly PublicWrite[]> {
+export async function publicWrites(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly PublicWrite[]> {
   const skip = (error: unknown) => ignoreFailure(asQdfsError(error));
   const found: PublicWrite[] = [];
-  for (const { name, publicGrants } of (await new Buckets(client, runtime).list().catch(skip)) ?? []) {
+  for (const { name, publicGrants } of (await lister.list().catch(skip)) ?? []) {
     if (!publicGrants?.byPolicy) continue;
     const reach = await publicPlace(client, runtime, name)
       .then((place) => reachAt(place, undefined))

@@ -4,30 +4,38 @@ import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { earlierReadingWarnings } from "../policy/earlier-reading.ts";
 import { parseUserPolicy } from "../policy/user-dialect.ts";
 import { policyWarnings } from "../policy/warnings.ts";
-import { holdersOf, isFromMinio, NO_USERS, type Users } from "./model.ts";
+import { isFromMinio, NO_USERS, type Users } from "./model.ts";
 import { hasEarlierReading } from "./reviewed-policies.ts";
 
 /** The warnings about the policies in `all` that `before` does not have. Each names the users that the policy applies to. */
 export function usersPolicyWarnings(all: Users, before: Users = NO_USERS): readonly string[] {
+  return usersPolicyChecks(all, before).flatMap((check) => check());
+}
+
+/** The work of `usersPolicyWarnings` as one function for each policy, so that a server can pause between them. */
+export function usersPolicyChecks(all: Users, before: Users = NO_USERS): readonly (() => readonly string[])[] {
   const isMoved = (name: string): boolean => {
     const user = all.users.get(name);
     return user !== undefined && isFromMinio(user);
   };
-  const named = [...all.policies.values()].flatMap(({ name, text }) => {
-    if (text === before.policies.get(name)?.text) return [];
-    const users = usersWith(all, name);
-    const affected = users.length === 0 ? "" : `. This affects ${users.map((user) => JSON.stringify(user)).join(", ")}`;
-    return userPolicyWarnings(`the policy ${JSON.stringify(name)}`, text, users.some(isMoved), hasEarlierReading(all, name)).map(
-      (warning) => warning + affected,
+  const changed = [...all.policies.values()].filter(({ name, text }) => text !== before.policies.get(name)?.text);
+  const usersWith = indexByPolicy(changed.length === 0 ? NO_USERS : all);
+  const named = changed.map(({ name, text }) => () => {
+    const users = usersWith(name);
+    const warnings = userPolicyWarnings(
+      `the policy ${JSON.stringify(name)}`,
+      text,
+      users.some(isMoved),
+      hasEarlierReading(all, name),
     );
+    if (warnings.length === 0 || users.length === 0) return warnings;
+    const affected = users.map((user) => JSON.stringify(user)).join(", ");
+    return warnings.map((warning) => `${warning}. This affects ${affected}`);
   });
   const ofKeys = [...all.serviceAccounts.values()].flatMap(({ accessKey, user, policy }) => {
     if (policy === undefined || policy === before.serviceAccounts.get(accessKey)?.policy) return [];
-    return userPolicyWarnings(
-      `the policy of the key ${JSON.stringify(accessKey)} of ${JSON.stringify(user)}`,
-      policy,
-      isMoved(user),
-    );
+    const title = `the policy of the key ${JSON.stringify(accessKey)} of ${JSON.stringify(user)}`;
+    return () => userPolicyWarnings(title, policy, isMoved(user));
   });
   return [...named, ...ofKeys];
 }
@@ -43,7 +51,14 @@ export function userPolicyWarnings(title: string, text: string, isOfMovedUser = 
   }
 }
 
-function usersWith(all: Users, policy: string): readonly string[] {
-  const { users, groups } = holdersOf(all, policy);
-  return [...new Set([...users, ...groups.flatMap((group) => all.groups.get(group)?.members ?? [])])];
+/** Returns a function that finds the users who have a policy, directly or through a group. */
+function indexByPolicy({ users, groups }: Users): (policy: string) => readonly string[] {
+  const byName = (a: { readonly name: string }, b: { readonly name: string }): number => (a.name < b.name ? -1 : 1);
+  const holders = [
+    ...[...users.values()].sort(byName).map(({ name, policies }) => ({ policies, members: [name] })),
+    ...[...groups.values()].sort(byName),
+  ];
+  const attachments = holders.flatMap(({ policies, members }) => policies.map((policy) => ({ policy, members })));
+  const index = Map.groupBy(attachments, ({ policy }) => policy);
+  return (policy) => [...new Set(index.get(policy)?.flatMap(({ members }) => members))];
 }

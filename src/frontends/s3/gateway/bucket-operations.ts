@@ -1,6 +1,5 @@
 /** Creates, lists and deletes buckets. */
 
-import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
 import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { LISTINGS } from "../../iam/policy/actions.ts";
@@ -54,16 +53,14 @@ export async function deleteBucket({ buckets, policies, authorizer, request: { b
 }
 
 export async function listBuckets(call: Call): Promise<S3Response> {
-  const visible = await call.authorizer.visibleBuckets();
   const { query } = call.request;
   const prefix = query.get("prefix");
   const limit = query.has("max-buckets") ? limitIn(call, "max-buckets", BUCKETS_LISTED_MAX) : Number.POSITIVE_INFINITY;
   if (limit === 0) throw invalidValue("max-buckets", "0");
   const after = nameInToken(call) ?? "";
-  const all = (query.get("bucket-region") ?? call.region) === call.region ? visible : [];
-  const found = all
-    .filter(({ name }) => name.startsWith(prefix ?? "") && compareUtf8(name, after) > 0)
-    .sort((a, b) => compareUtf8(a.name, b.name));
+  const isOwnRegion = (query.get("bucket-region") ?? call.region) === call.region;
+  const accepts = (name: string): boolean => isOwnRegion && name.startsWith(prefix ?? "");
+  const found = await call.authorizer.visibleBuckets({ after, limit: limit + 1, accepts });
   const page = found.slice(0, limit);
   const last = found.length > limit ? page.at(-1) : undefined;
   const Bucket = page.map(({ name, createdAtMs }) => ({

@@ -5,7 +5,7 @@ import { isExpected } from "../../../core/base/errors.ts";
 import { webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
 import type { RefusedObject } from "../../../core/bucket-settings/webhook-progress.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { Buckets } from "../../buckets/buckets.ts";
+import { type BucketLister, Buckets } from "../../buckets/buckets.ts";
 import { readLease } from "./lease.ts";
 
 export interface Refusals {
@@ -17,14 +17,19 @@ export interface Refusals {
 }
 
 /** Undefined: the caller may not read the state of webhooks, or the cluster is unavailable. */
-export async function webhookRefusals(client: Client, runtime: Runtime): Promise<readonly Refusals[] | undefined> {
+export async function webhookRefusals(
+  client: Client,
+  runtime: Runtime,
+  lister: BucketLister = new Buckets(client, runtime),
+): Promise<readonly Refusals[] | undefined> {
   try {
-    const buckets = await new Buckets(client, runtime).list();
+    const buckets = await lister.list();
     const rules = buckets.flatMap(({ name, notifications }) => notifications.map(({ arn }) => ({ arn, bucket: name })));
     const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => webhookIn(arn) ?? "")].map(async ([webhook, own]) => {
       const { places = {} } = (await readLease(client, webhook)) ?? {};
+      const withRules = new Set(own.map(({ bucket }) => bucket));
       // The register can still have a bucket whose rules were removed while no gateway ran.
-      const notified = Object.entries(places).filter(([bucket]) => own.some((rule) => rule.bucket === bucket));
+      const notified = Object.entries(places).filter(([bucket]) => withRules.has(bucket));
       return notified.flatMap(([bucket, { refused }]) => (refused === undefined ? [] : [{ webhook, bucket, ...refused }]));
     });
     return (await Promise.all(ofWebhooks)).flat();
