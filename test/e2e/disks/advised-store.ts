@@ -27,7 +27,8 @@ export class AdvisedStore implements AsyncDisposable {
 
   /** Runs the script `before`, starts the commands, and stores files. Paths are relative to the machine's disks. */
   static async create(commands: readonly string[], before = "true"): Promise<AdvisedStore> {
-    const store = new AdvisedStore(await TestNetwork.create(1));
+    await using onFailure = new AsyncDisposableStack();
+    const store = onFailure.use(new AdvisedStore(await TestNetwork.create(1)));
     const files = join(store.machine.disks, "files");
     mkdirSync(files);
     for (let number = 1; number <= FILES; number += 1)
@@ -35,6 +36,7 @@ export class AdvisedStore implements AsyncDisposable {
     await store.shell(before);
     await store.restart(commands);
     await store.shell("qdfs put -r files /files");
+    onFailure.move();
     return store;
   }
 
