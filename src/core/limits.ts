@@ -234,6 +234,8 @@ export const EVENTS_KEPT_MAX = 10_000;
 // ------------------------------------------------------------------------------------------------------ storage
 /** If less space than this is free, a DataNode refuses new data. The rest is for the change log, settles and deletes. */
 export const FREE_BYTES_MIN = 64 * MIB;
+/** If the disk is full and the database has fewer reusable bytes than this, small files are refused, too. */
+export const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;
 /** The free space for rewriting a database. The copy may be slightly larger than the pages in use, and others need room, too. */
 export function rewriteRoomBytes(usedBytes: number): number {
   return Math.ceil(usedBytes * 1.01) + 4 * MIB;

@@ -1,7 +1,7 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
 
 import { changeIn, fieldOf, kindOf, type RequestField } from "../core/access/table.ts";
-import { AssertionFailed, assert, messageOf, QdfsError } from "../core/base/errors.ts";
+import { AssertionFailed, assert, codeOf, messageOf, QdfsError, withDetails } from "../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../core/base/ids.ts";
 import { checkedName, isCachedAsSettings, isWritableWhenFull } from "../core/base/register-name.ts";
 import { checkedTraceparent } from "../core/base/trace-context.ts";
@@ -200,7 +200,10 @@ export class Dispatcher {
           checkMutate(mutate, maps.map);
           this.#leaps.allow(mutate.operation.stamp, counter.current());
           counter.observe(mutate.operation.stamp); // otherwise new operations could have lower stamps than old ones (P12)
-          this.#answerLater(coordinator.mutate(mutate, body.trace), (mutated) => reply({ mutated }), reply);
+          coordinator.mutate(mutate, body.trace).then(
+            (mutated) => reply({ mutated }),
+            (error) => reply(this.#failed(this.#withRoomForecast(error, mutate.operation.random))),
+          );
         },
       },
       settle: {
@@ -377,6 +380,18 @@ export class Dispatcher {
 
   #answerLater<T>(work: Promise<T>, done: (result: T) => void, answer: Reply): void {
     work.then(done, (error) => answer(this.#failed(error)));
+  }
+
+  /** Adds to STORAGE_FULL whether waiting for this node may help. A commit that has failed may fit after a checkpoint. */
+  #withRoomForecast(error: unknown, operationId: string): unknown {
+    if (codeOf(error) !== "STORAGE_FULL" || this.#stopping) return error;
+    const { alarms, garbage, replica } = this.#parts;
+    try {
+      const expectsRoom = replica.full || (alarms.databaseFull && garbage.autoPurge.expectsRoomFor(operationId));
+      return withDetails(error, { expectsRoom });
+    } catch (diskFailure) {
+      return diskFailure;
+    }
   }
 
   /** Turns an expected error into an answer. A broken invariant ends the process. */

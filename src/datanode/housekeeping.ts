@@ -6,7 +6,7 @@ import type { NodeNumber } from "../core/base/ids.ts";
 import { FREE_INODES_MIN } from "../core/base/inodes.ts";
 import { ADAPTIVE } from "../core/cluster/quorum/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
-import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC, REUSABLE_BYTES_MIN } from "../core/limits.ts";
 import type { Runtime, SessionState } from "../core/ports.ts";
 import type { Worker } from "../core/workers/worker.ts";
 import type { Workers } from "../core/workers/workers.ts";
@@ -30,9 +30,6 @@ export const CATCH_UP_EVERY_MS = 60_000;
 const CATCH_UP_BUSY_EVERY_MS = 300_000;
 /** How often a DataNode does its housekeeping: free space, checkpoints, peers that returned. */
 export const HOUSEKEEPING_MS = 500;
-
-/** If the disk is full and the database has fewer reusable bytes than this, small files are refused, too. */
-const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;
 
 export interface HousekeepingParts {
   readonly repairSpace: RepairSpace;

@@ -22,14 +22,25 @@ test.each([[[1, 2, 3]], [[1, 3]]])("with the DataNodes %j full, nothing is writt
   ];
   const names = full.map((number) => `dn-${number}`);
   for (const write of writes) {
+    const beganMs = cluster.runtime.clock.monotonicMs();
     const error = await cluster.until(write().catch((thrown) => thrown));
     expect([error.code, error.details?.full]).toEqual(["STORAGE_FULL", names]);
+    expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(500);
     expect(error.message).toContain(`the disks of ${names.join(", ")} are full`);
   }
   expect(cluster.members.map(({ store }) => store.usage().files)).toEqual([1, 1, 1]);
   expect((await cluster.until(client.read("/old"))).bytes).toHaveLength(11);
   await cluster.until(client.remove("/old"));
   expect(cluster.fatal).toEqual([]);
+});
+
+test("a small write succeeds right after the disks have been enlarged", async () => {
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  for (const number of [1, 2, 3]) cluster.disk(number).files.bytesMax = 1;
+  cluster.runtime.advance(5_000);
+  for (const number of [1, 2, 3]) cluster.disk(number).files.bytesMax = 2 ** 40;
+  expect(await cluster.until(client.put("/new", new Uint8Array(10)))).toMatchObject({ version: 1 });
 });
 
 test("an S3 key can be revoked while all disks are full", async () => {

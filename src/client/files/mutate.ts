@@ -4,6 +4,7 @@
  */
 
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
 import {
   assert,
   codeOf,
@@ -143,6 +144,8 @@ class Mutating {
   readonly #pendingAt = new Set<NodeNumber>();
   readonly #tries = new Map<NodeNumber, number>();
   readonly #causes = new Map<NodeNumber, string>();
+  /** The replicas whose latest answer was STORAGE_FULL, and which are not about to free any space. */
+  readonly #expectingNoRoom = new Set<NodeNumber>();
   /** When the latest attempt was sent. */
   #sentMs = 0;
   #operation: OperationId;
@@ -231,7 +234,7 @@ class Mutating {
     return this.#lacking && this.#elapsedMs() >= this.#retryTimeoutMs();
   }
 
-  /** The retry timeout. It is capped after STORAGE_FULL, because waiting does not free disk space. */
+  /** The retry timeout. It is capped after STORAGE_FULL, because room for a small write comes soon or not at all. */
   #retryTimeoutMs(): number {
     const { retryTimeoutMs } = this.#ports.holder;
     return this.#failure?.code === "STORAGE_FULL" ? Math.min(retryTimeoutMs, UNAVAILABLE_TIMEOUT_MS) : retryTimeoutMs;
@@ -323,7 +326,7 @@ class Mutating {
   async #onFailure(node: NodeNumber, error: unknown): Promise<number> {
     const code = codeOf(error);
     if (code === undefined || !(error instanceof QdfsError)) throw error;
-    this.#causes.set(node, messageOf(error));
+    this.#noteCause(node, error);
     if (!isDefinite(code)) {
       this.#attempts.endedOpen();
       // The file's head no longer records this operation, so no further attempt can learn its outcome (P12).
@@ -348,6 +351,12 @@ class Mutating {
     return await this.#next(code, node);
   }
 
+  #noteCause(node: NodeNumber, error: QdfsError): void {
+    this.#causes.set(node, messageOf(error));
+    if (detailsOf(error, "STORAGE_FULL").expectsRoom === false) this.#expectingNoRoom.add(node);
+    else this.#expectingNoRoom.delete(node);
+  }
+
   /** After a failure, asks another replica at once, or backs off if all have failed. Gives up after the retry timeout. */
   async #next(code: ErrorCode, node: NodeNumber): Promise<number> {
     const { holder, router, runtime } = this.#ports;
@@ -355,6 +364,8 @@ class Mutating {
     else if (code === "NODE_UNREACHABLE" || code === "NODE_SILENT") void holder.refresh();
     const configuration = await holder.configurationOf(this.#mutation.path);
     const replicas = router.writeOrder(replicasOf(configuration));
+    if (this.#attempts.nothingDone && replicas.every((replica) => this.#expectingNoRoom.has(replica)))
+      throw this.#ended(code, "there is no room");
     const free = replicas.filter((replica) => !this.#pendingAt.has(replica));
     if (free.some((replica) => !this.#tries.has(replica))) return await this.#send();
     // Replicas that refuse an outdated configuration are available, and have not been asked with the new one yet.

@@ -13,7 +13,14 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import {
+  CONTROL_CALL_MS,
+  FREE_BYTES_MIN,
+  FREEING_WAIT_MS,
+  MIB,
+  QUORUM_TIMEOUT_MS,
+  REUSABLE_BYTES_MIN,
+} from "../../core/limits.ts";
 import type { Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { type Candidate, CandidateScan, isStored, type ScanParts, type Target } from "./candidate-scan.ts";
@@ -157,9 +164,23 @@ export class AutoPurge {
     }
   }
 
-  #busy(): QdfsError {
+  /** Whether a small write that this full disk has refused is worth another try. Like a chunk, it may start a scan. */
+  expectsRoomFor(operationId: string): boolean {
+    const { files, maps, store } = this.#parts;
+    const hasRoomAtNextCheck = files.freeBytes() >= FREE_BYTES_MIN || store.reusableBytes() >= REUSABLE_BYTES_MIN;
+    if (hasRoomAtNextCheck) return true;
+    if (!maps.map.policy.autoPurge || !this.#shouldWait(operationId)) return false;
+    this.#wakeForWriter();
+    return true;
+  }
+
+  #wakeForWriter(): void {
     this.#hasWaitingWriter = true;
     this.#wake();
+  }
+
+  #busy(): QdfsError {
+    this.#wakeForWriter();
     return new QdfsError("OVERLOADED", "the disk is nearly full, and deleted data is being purged", { isFreeing: true });
   }
 

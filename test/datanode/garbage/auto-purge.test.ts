@@ -338,6 +338,19 @@ test("a writer does not wait for a dropped version whose chunks the current one 
   await expectRefusedAtOnce(["/b/new"]);
 });
 
+test("a small write is refused at once if nothing can be purged, and is taken after a delete", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  fill();
+  cluster.runtime.advance(2_000);
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  expect(await put("/b/small", randomBytes(10)).catch(({ code }) => code)).toBe("STORAGE_FULL");
+  expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(500);
+  await cluster.until(client.remove(NAMES[0]));
+  cluster.runtime.advance(1_000);
+  expect(await put("/b/small", randomBytes(10))).toMatchObject({ version: 1 });
+});
+
 test("a writer does not wait for a deleted file that is too small to make room", async () => {
   await start();
   for (const path of NAMES) await put(path);
