@@ -13,7 +13,7 @@ const HINTS: Partial<Record<ErrorCode, string>> = {
   OUTCOME_UNKNOWN: "`qdfs versions PATH` shows whether it was done; add --grpc if this command had it",
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
   STORAGE_FULL:
-    "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently",
+    "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently. `qdfs doctor` shows other ways to get room",
   DATA_DIR_LOCKED:
     "qdfs may be running already, in another terminal or as a job that `jobs` lists. Stop it first, or choose another directory",
   BUG: "this is a bug in qdfs: please report it, with the output of the same command under QDFS_DEBUG=1",

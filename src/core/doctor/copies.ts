@@ -251,8 +251,9 @@ function exposed(
   const examples = bad.map(({ words }) => words);
   const full = fullOf(observations, live);
   const lacksShards = bad.some(({ exposure }) => exposure.fewShards.length > 0);
-  if (away.length === 0 && full.length === 0 && !lacksShards) {
-    const { n, w, r } = observations.map.policy;
+  const { n, w, r } = observations.map.policy;
+  // If a write needs every copy, room would not make a failure any less harmful.
+  if (away.length === 0 && (full.length === 0 || w === n) && !lacksShards) {
     if (w < n && r < n && observations.map.partitions.some(({ sets }) => sets.length > 1)) {
       const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];

@@ -33,7 +33,9 @@ export function storageFindings(observations: Observations): readonly DoctorFind
 
 /** How to make room on disks that are full or nearly so. */
 export function roomHints({ map, status }: Observations): readonly string[] {
+  const isMoving = map.partitions.some(({ sets }) => sets.length > 1);
   return [
+    ...(isMoving ? ["qdfs status   # data is moving; a disk that it leaves frees the space a minute later"] : []),
     "df -h   # if other files fill the disk, move them away, or enlarge the disk; qdfs notices the room by itself",
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",

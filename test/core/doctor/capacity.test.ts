@@ -12,7 +12,7 @@ function findingsAt(usedBytes) {
     capacityBytes: 10 * GIB,
     freeBytes: 99 * GIB,
   };
-  const map = { supernodes: ["127.0.0.1:1"], nodes: [node.node], policy: { n: 1 } };
+  const map = { supernodes: ["127.0.0.1:1"], nodes: [node.node], partitions: [], policy: { n: 1 } };
   return storageFindings({ map, status: { nodes: [node], raised: [] } });
 }
 

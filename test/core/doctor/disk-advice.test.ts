@@ -50,6 +50,19 @@ test("a disk for room comes with its risk only if there is one copy", () => {
   expect([SINGLE, { nodes: 3 }].map(hasRisk)).toEqual([true, false]);
 });
 
+test("a disk for room is not offered as the cure for having only one copy", () => {
+  const exposed = (full) => diagnose(observed(SERVER, { ...SINGLE, full })).find(({ kind }) => kind === "exposed");
+  expect(exposed([1])).toMatchObject({ severity: "note", fix: exposed([]).fix });
+});
+
+test("while data moves, the advice for a full disk begins with that", () => {
+  const still = observed({ listed: true }, { ...SINGLE, nodes: 2, full: [1] });
+  const partitions = still.map.partitions.map((one) => ({ ...one, sets: [...one.sets, { ...one.sets[0], nodes: [2] }] }));
+  const first = (observations) => diagnose(observations).find(({ kind }) => kind === "unwritable").fix[0];
+  expect(first(still)).toStartWith("df -h");
+  expect(first({ ...still, map: { ...still.map, partitions } })).toStartWith("qdfs status");
+});
+
 test("a drain that would be refused comes after another disk", () => {
   const commands = (nodes) => emptying(observed(UP, { nodes }).map, 1, "if it fails").map((line) => line.split(" ")[1]);
   expect([3, 4].map(commands)).toEqual([["up", "drain"], ["drain"]]);
