@@ -1,5 +1,11 @@
 import { expect, test } from "bun:test";
-import { areOfTwoRestores, isUntouched, openSnapshot, refuseLaterSnapshot } from "../../../src/core/cluster/map/snapshot.ts";
+import {
+  areOfTwoRestores,
+  awaitsComparison,
+  isUntouched,
+  openSnapshot,
+  refuseLaterSnapshot,
+} from "../../../src/core/cluster/map/snapshot.ts";
 import { decisiveNeed, reaches, readNeed } from "../../../src/core/register/quorum.ts";
 import { testMap } from "../../client/fakes.ts";
 
@@ -40,4 +46,16 @@ test("maps from two restores of one snapshot are not compared", () => {
   expect(areOfTwoRestores(restored, { ...again, generation: again.generation + 1 })).toBe(true);
   expect(areOfTwoRestores(restored, { ...restored, version: 90 })).toBe(false);
   expect(areOfTwoRestores(restored, stored)).toBe(false); // the one from before is older
+});
+
+test.each([
+  [70_000, 3],
+  [131_000, 4],
+  [300_000, 6],
+])("a restore at configuration %i begins generation %i, and compares only earlier ballots (P34)", (number, generation) => {
+  const map = openSnapshot({ ...stored, partitions: stored.partitions.map((one) => ({ ...one, number })) }, "first", "super:1");
+  const isCompared = (configuration = 0) => awaitsComparison(map, "/f", { configuration, counter: 1, node: 1 });
+  const onOtherSide = number + 1_000;
+  expect([number, onOtherSide, map.partitions[0]?.number].map(isCompared)).toEqual([true, true, false]);
+  expect(map.generation).toBe(generation);
 });

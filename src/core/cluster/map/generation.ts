@@ -67,6 +67,8 @@ const CONFIGURATIONS_UNHEARD_MAX = 256;
 const VERSIONS_UNHEARD_MAX = 2 ** 16;
 /** An upper bound on the new DataNode numbers that a SuperNode assigns without any follower hearing of them. */
 const NODES_UNHEARD_MAX = 16;
+/** A restore allows for this many incarnations that its map does not know, such as those on the other side of a fork. */
+const INCARNATIONS_UNHEARD_MAX = 32;
 export const GENERATION_MAX = 2 ** 16 - 1;
 
 /** How many replicas of a set must follow a new generation before a map of it may be issued. */
@@ -113,6 +115,15 @@ export function renumberedIncarnation(map: ClusterMap, isOtherOver: boolean): Cl
 /** No configuration of this generation has a lower number. */
 export function firstConfigurationOf(generation: number): number {
   return (generation - 1) * CONFIGURATIONS_OF_GENERATION + 1;
+}
+
+/**
+ * The first later generation whose configuration numbers are all unused, so that a ballot shows whether it is from before it
+ * (P34). That is the next one, unless a few hundred incarnations have used up the numbers of this one.
+ */
+export function nextUnusedGeneration({ generation, partitions }: ClusterMap): number {
+  const highest = Math.max(0, ...partitions.map(({ number }) => number)) + INCARNATIONS_UNHEARD_MAX * CONFIGURATIONS_UNHEARD_MAX;
+  return Math.max(generation, Math.ceil(highest / CONFIGURATIONS_OF_GENERATION)) + 1;
 }
 
 /** If a generation has used up its numbers, the next one continues as closely above them as is safe. */

@@ -13,7 +13,7 @@ import { formatMany } from "../../base/units.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
 import type { Ballot, ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../../wire/messages.ts";
 import { NodeState } from "../../wire/messages.ts";
-import { firstConfigurationOf, openGeneration } from "./generation.ts";
+import { firstConfigurationOf, nextUnusedGeneration, openGeneration } from "./generation.ts";
 import { configurationOf, partitionOf } from "./map.ts";
 
 /** What the change feed reports in place of `restoredBy` if the cluster was never restored. */
@@ -21,7 +21,7 @@ export const NEVER_RESTORED = "none";
 
 /** The first map after the restore. `stored`: the map in the snapshot. `incarnation`, `address`: the SuperNode's. */
 export function openSnapshot(stored: ClusterMap, incarnation: string, address: string): ClusterMap {
-  const opened = openGeneration(stored, stored.generation + 1, incarnation, address, stored.nextNode);
+  const opened = openGeneration(stored, nextUnusedGeneration(stored), incarnation, address, stored.nextNode);
   return {
     ...opened,
     restored: opened.generation,
