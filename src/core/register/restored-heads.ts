@@ -11,6 +11,7 @@
  * A lower ballot wins only if the higher one lacks a change that was chosen. That is impossible without a fork. In particular, a
  * proposal that a settle has overruled stays overruled, because its chunks may have been collected (P22).
  */
+import type { NodeNumber } from "../base/ids.ts";
 import { readableHead } from "../wire/codec.ts";
 import type { Head, Outcome, Promised, ReplicaSet } from "../wire/messages.ts";
 import { compareBallots, isAbsent, sameBallot } from "./ballot.ts";
@@ -40,9 +41,12 @@ interface Selection {
  * Selects among the answers of all replicas. `set` has the quorums that apply outside the restore. Undefined if the highest
  * ballot can be used as in any other phase 1.
  */
-export function selectRestored(promises: readonly Promised[], set: ReplicaSet): Selection | undefined {
-  const held = promises.filter(({ ballot }) => !isAbsent(ballot)).sort((a, b) => compareBallots(b.ballot, a.ballot));
-  const [highest, ...lower] = candidatesOf(held, set);
+export function selectRestored(promises: ReadonlyMap<NodeNumber, Promised>, set: ReplicaSet): Selection | undefined {
+  const held = [...promises.values()]
+    .filter(({ ballot }) => !isAbsent(ballot))
+    .sort((a, b) => compareBallots(b.ballot, a.ballot));
+  const votes = set.nodes.flatMap((node) => promises.get(node) ?? []);
+  const [highest, ...lower] = candidatesOf(held, votes, set);
   // If every copy of the highest ballot is damaged, an older head must not hide that.
   if (highest === undefined || held.some(({ ballot }) => compareBallots(ballot, highest.promised.ballot) > 0)) return undefined;
   const kept = lower.reduce((best, other) => (overrides(other, best.head) ? other : best), highest);
@@ -51,12 +55,17 @@ export function selectRestored(promises: readonly Promised[], set: ReplicaSet): 
   return kept === highest && order === "proven" ? undefined : { kept: kept.promised, order };
 }
 
-/** A crash loses marks. So a value also counts as chosen if W replicas hold it, and too few are left to have overruled it. */
-function candidatesOf(held: readonly Promised[], set: ReplicaSet): readonly Candidate[] {
+/**
+ * A crash loses marks. So a value also counts as chosen if W replicas hold it, and too few are left to have overruled it. `votes`
+ * has only the answers of `set`, because a replica that is leaving does not count towards its quorums.
+ */
+function candidatesOf(held: readonly Promised[], votes: readonly Promised[], set: ReplicaSet): readonly Candidate[] {
   const need = Math.max(writeNeed(set), chosenNeed(set));
   return held.flatMap((promised) => {
     const head = readableHead(promised.head);
-    const copies = held.filter((one) => sameBallot(one.ballot, promised.ballot) && Buffer.compare(one.head, promised.head) === 0);
+    const copies = votes.filter(
+      (one) => sameBallot(one.ballot, promised.ballot) && Buffer.compare(one.head, promised.head) === 0,
+    );
     return head === undefined ? [] : [{ promised, head, isChosen: promised.chosen || copies.length >= need }];
   });
 }

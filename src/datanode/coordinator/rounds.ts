@@ -138,7 +138,7 @@ export class Rounds {
   #afterRestore({ path, configuration }: Round, prepared: Promises): Promises {
     const [, usualSet] = configuration.sets;
     if (usualSet === undefined || !this.#maps.awaitsComparison(path, prepared.accepted)) return prepared;
-    const selected = selectRestored([...prepared.promises.values()], usualSet);
+    const selected = selectRestored(prepared.promises, usualSet);
     if (selected === undefined) return prepared;
     const { kept, order } = selected;
     this.onRestored(path, order);

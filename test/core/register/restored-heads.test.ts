@@ -38,9 +38,14 @@ function held(counter: number, head: Head, chosen = true): Promised {
   return { ballot: ballot(counter), head: headCodec.encode(head), chosen, forgotten: 0 };
 }
 
+/** The answers are those of the DataNodes 1, 2 and so on. */
+function select(promises: readonly Promised[]) {
+  return selectRestored(new Map(promises.map((promised, at) => [at + 1, promised])), SET);
+}
+
 /** Two replicas hold `higher` at the higher ballot, and one holds `lower`. */
 function restored(higher: Head, lower: Head, isMarked = true): string {
-  const selected = selectRestored([held(9, higher), held(5, lower, isMarked), held(9, higher)], SET);
+  const selected = select([held(9, higher), held(5, lower, isMarked), held(9, higher)]);
   return `${selected?.kept.ballot.counter === 5 ? "lower" : "higher"} ${selected?.order ?? "proven"}`;
 }
 
@@ -79,16 +84,21 @@ test("a proposal that has lost against another one raises no alarm", () => {
 
 test("a write that W replicas hold needs no chosen mark", () => {
   const written = held(5, put(old), false);
-  expect(selectRestored([held(9, old), written, written], SET)).toEqual({ kept: written, order: "proven" });
+  expect(select([held(9, old), written, written])).toEqual({ kept: written, order: "proven" });
+});
+
+test("an overruled proposal stays overruled if only a joining and a leaving replica hold it", () => {
+  const [settled, proposed] = [held(9, old), held(5, put(old), false)];
+  expect(select([settled, settled, proposed, proposed])?.kept).toBe(settled);
 });
 
 test("two heads at the same ballot are compared, too", () => {
   const newer = held(5, put(old));
-  expect(selectRestored([held(5, old), newer], SET)?.kept).toBe(newer);
+  expect(select([held(5, old), newer])?.kept).toBe(newer);
 });
 
 test("an older head does not hide a damaged one", () => {
-  expect(selectRestored([{ ...held(9, old), head: Uint8Array.of(255) }, held(7, old), held(5, put(old))], SET)).toBeUndefined();
+  expect(select([{ ...held(9, old), head: Uint8Array.of(255) }, held(7, old), held(5, put(old))])).toBeUndefined();
 });
 
 test("a chosen descendant wins at either ballot, and there is no conflict without a fork", () => {
