@@ -10,7 +10,7 @@ const CONFLICTS_MAX = 10_000;
 export function listRestoredFile(log: Log, alarms: Alarms, path: Path, order: HeadOrder): void {
   if (order === "proven") return;
   const words = `the restore has kept one of several states of ${JSON.stringify(path)}`;
-  if (order === "assumed") log.info(`${words}. It is the newest one, unless the history had forked`);
+  if (order === "assumed") log.warn(`${words}. It is the newest one, unless the history had forked`);
   else if (alarms.foundCount("restore-conflict") < CONFLICTS_MAX) alarms.raise("restore-conflict", path, words);
   else log.warn(words);
 }

@@ -2,7 +2,6 @@
  * What a replica does when a tombstone is erased (P14), as part of a batch. tombstone-collector.ts decides when to erase, and
  * asks the replicas.
  */
-
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../core/register/ballot.ts";

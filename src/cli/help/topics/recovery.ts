@@ -39,8 +39,8 @@ reports no fork, you can instead move the directory aside, start a new DataNode,
 The history has forked, because a rolled-back directory served before the untouched machines were up: do not empty any
 directory, because both sides may have writes of their own. Run \`qdfs doctor\` while all machines are up. Then stop all servers,
 copy the directories of both sides, and use --restored as follows, on the machine that the doctor has named. Afterwards,
-\`qdfs doctor\` lists the files that may have lost a change. To read the other state of such a file, start only the machine of
-that side on its copy, and run \`qdfs cat --consistency eventual PATH\` there.
+search the logs of the DataNodes for "one of several states": these files may have lost a change. To read the other state, start
+only the machine of that side on its copy, and run \`qdfs cat --consistency eventual PATH\` there.
 
 All disks were restored from a snapshot, those of the SuperNode and of all DataNodes: start the SuperNode first, once with
 --restored. When it is ready, start the DataNodes. The SuperNode compares all copies of every file, and reports
