@@ -15,7 +15,7 @@ import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
 import { helmReleaseOf, wayOf } from "./launch.ts";
 
-const ONE_COPY_RISK = "the loss of any one disk then loses the store";
+export const ONE_COPY_RISK = "the loss of any one disk then loses the store";
 const SAME_FLAGS = "restart like this, with your other flags";
 
 /** A command, and what its reader must know. */

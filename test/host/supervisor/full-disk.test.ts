@@ -40,7 +40,7 @@ test.each([
   [1, 1, 2, 1, "for copies, not for room"],
   [1, 2, 3, 1, "qdfs quorum set majority,n=2"],
   [5, 1, 3, 1, "for more copies first, and only then for room"],
-  [1, 1, 1, 1, "the failure of any disk loses files"],
+  [1, 1, 1, 1, "the loss of any one disk then loses the store"],
   [1, 3, 3, 1, "for room: every file keeps 3 copies"],
   [1, 3, 3, 3, "the smallest machine limits the capacity"],
 ])(

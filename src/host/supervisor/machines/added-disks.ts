@@ -1,9 +1,9 @@
 /** Tells the owner whether the disks that were added to the list give room, or hold more copies. Pure. */
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatCopies } from "../../../core/base/units.ts";
+import { ONE_COPY_RISK } from "../../../core/doctor/disk-advice.ts";
 
 const RUNBOOK = "docs/operations/runbooks.md#a-full-server";
-const ONE_COPY_RISK = "With one copy, the failure of any disk loses files.";
 
 export interface AddedDisks {
   readonly count: number;
@@ -15,7 +15,7 @@ export interface AddedDisks {
 
 export function formatAddedDisks({ count, copiesBefore, copiesAfter, machines }: AddedDisks): string {
   const subject = count === 1 ? "the added disk is" : `the ${count} added disks are`;
-  const ending = [...(copiesBefore === 1 ? [ONE_COPY_RISK] : []), `See ${RUNBOOK}`];
+  const ending = [...(copiesBefore === 1 ? [`One copy is a risk: ${ONE_COPY_RISK}.`] : []), `See ${RUNBOOK}`];
   if (copiesAfter === copiesBefore) {
     const isLimited = machines > 1 && machines <= copiesAfter;
     return [
