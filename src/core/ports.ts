@@ -350,6 +350,8 @@ export interface Receipt {
   readonly diskId: string;
   readonly sizeBytes: number;
   readonly checksum: string;
+  /** The configuration number of the chunk's partition when the chunk was durable. Absent for shards, and before 0.7.0. */
+  readonly configuration?: number | undefined;
 }
 
 /** Fills `target` with unverified bytes, without waiting. Returns false if they are no longer in the page cache. */

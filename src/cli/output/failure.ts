@@ -12,6 +12,7 @@ import { stopProgress } from "./stderr.ts";
 const HINTS: Partial<Record<ErrorCode, string>> = {
   OUTCOME_UNKNOWN: "`qdfs versions PATH` shows whether it was done; add --grpc if this command had it",
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
+  CHUNKS_MISSING: "run the command again, because data may just have moved. If it still fails, run `qdfs doctor`",
   STORAGE_FULL:
     "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently. `qdfs doctor` shows other ways to get room",
   DATA_DIR_LOCKED:

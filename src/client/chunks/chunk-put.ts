@@ -43,7 +43,9 @@ export class ChunkPut {
   readonly #stores: ChunkStores;
   readonly #runtime: Runtime;
   readonly #put: ChunkToPut;
-  readonly #tally: Tally;
+  #tally: Tally;
+  /** The number of the configuration in which the copies are counted. */
+  #number: number;
   readonly #abort = new AbortController();
   readonly #startedMs: number;
   readonly #underWay = new Set<NodeNumber>();
@@ -60,6 +62,7 @@ export class ChunkPut {
     this.#runtime = runtime;
     this.#put = put;
     this.#tally = new Tally(put.configuration, writeNeed);
+    this.#number = put.configuration.number;
     this.#startedMs = runtime.clock.monotonicMs();
     this.durable = new Promise((resolve, reject) => {
       this.#resolve = resolve;
@@ -116,6 +119,9 @@ export class ChunkPut {
       try {
         const receipt = await this.#stores.put(node, chunk, owner, bytes, checksum, this.#abort.signal);
         if (receipt.checksum !== checksum) throw new QdfsError("CORRUPT", "it acknowledged a different checksum");
+        const { configuration = 0 } = receipt;
+        if (configuration > this.#number && !this.#isDurable)
+          this.#follow(await this.#stores.seekConfiguration(chunk, configuration, node));
         this.#copied(node);
         return;
       } catch (error) {
@@ -123,6 +129,22 @@ export class ChunkPut {
       }
       await sleep(this.#runtime.timers, backoffMs(this.#runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
       if (!this.#wanted()) return;
+    }
+  }
+
+  /**
+   * Sends the chunk to the replicas of a newer configuration, too. A migration is only certain to copy what the old replicas held
+   * when they adopted the change (P16). A later chunk would stay behind, and the commit would be refused (P21).
+   */
+  #follow(configuration: Configuration): void {
+    if (configuration.number <= this.#number || this.#isDurable || this.#abort.signal.aborted) return;
+    const { voters } = this.#tally;
+    this.#number = configuration.number;
+    this.#tally = new Tally(configuration, writeNeed);
+    this.#heldBack = [];
+    for (const node of replicasOf(configuration)) {
+      if (voters.has(node)) this.#tally.yes(node);
+      else if (!this.#underWay.has(node)) this.#start(node);
     }
   }
 

@@ -257,7 +257,9 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   #receipt({ chunk, sizeBytes, checksum }: ChunkRow): Receipt {
-    return { chunk, diskId: this.#parts.diskId, sizeBytes, checksum };
+    const { map } = this.#parts.maps;
+    const configuration = map.partitions.length === 0 ? undefined : map.partitions[chunkPartitionOf(map, chunk)]?.number;
+    return { chunk, diskId: this.#parts.diskId, sizeBytes, checksum, configuration };
   }
 
   // --------------------------------------------------------------------------------------------------------- stripes

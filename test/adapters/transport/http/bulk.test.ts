@@ -49,7 +49,7 @@ class Shelf implements BulkHandler {
     this.pieces = parts.length;
     if (checksumOf(bytes) !== checksum) throw new QdfsError("CORRUPT", "damaged on the way");
     this.chunks.set(chunk, { bytes, owner });
-    return { chunk, diskId: "disk", sizeBytes: bytes.length, checksum };
+    return { chunk, diskId: "disk", sizeBytes: bytes.length, checksum, configuration: 7 };
   }
 
   async openChunk(chunk: string) {
@@ -100,7 +100,7 @@ function bulkSuite(name: string, client: BulkClient, http: string, dead: string,
   describe(name, () => {
     test("a chunk comes back as it was put, in full and in part", async () => {
       const receipt = await client.putChunk(http, CHUNK, "/a b/ü?#%", BYTES, SUM);
-      expect(receipt).toEqual({ chunk: CHUNK, diskId: "disk", sizeBytes: BYTES.length, checksum: SUM });
+      expect(receipt).toEqual({ chunk: CHUNK, diskId: "disk", sizeBytes: BYTES.length, checksum: SUM, configuration: 7 });
       expect(handler.chunks.get(CHUNK)?.owner).toBe("/a b/ü?#%");
       expect(Buffer.from(await client.getChunk(http, CHUNK)).equals(BYTES)).toBe(true);
       expect(Buffer.from(await client.getChunk(http, CHUNK, { range: { start: 10, end: 19 } }))).toEqual(BYTES.subarray(10, 20));
