@@ -55,7 +55,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ or $labels.server $labels.instance }} is full, so it refuses new data"
-          description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
+          description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
       - alert: QdfsBrokenInto
         expr: qdfs_alarms{kind="forged"} > 0
         labels: { severity: critical }
@@ -130,7 +130,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ or $labels.server $labels.instance }} is full in four days if it goes on like this"
-          description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
+          description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
       - alert: QdfsSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, server, le) (rate(qdfs_flush_duration_seconds_bucket[5m]))) > 0.1
         for: 10m

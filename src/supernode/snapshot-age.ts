@@ -3,6 +3,7 @@
 import { type NodeNumber, nodeName } from "../core/base/ids.ts";
 import { shellCommand } from "../core/base/shell.ts";
 import { andList } from "../core/base/text.ts";
+import { ADDING_GUIDE } from "../core/cluster/capacity/adding-guide.ts";
 import { formatSnapshotTime, isUntouched } from "../core/cluster/map/snapshot.ts";
 import type { Log } from "../core/ports.ts";
 import type { ClusterMap } from "../core/wire/messages.ts";
@@ -42,7 +43,7 @@ export class SnapshotAge {
 export function formatMissingNodes(map: ClusterMap): readonly string[] {
   const names = map.nodes.filter((node) => isUntouched(map, node)).map(({ number }) => nodeName(number));
   if (names.length === 0) return [];
-  const lost = `add DataNodes, and give up the writes that only it had: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
+  const lost = `add another (${ADDING_GUIDE}), and give up the writes that only it had: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
   return [
     `after --restored, files cannot be used until ${andList(names)} ${names.length === 1 ? "is" : "are"} back, too. If a disk is lost, ${lost}`,
   ];

@@ -112,7 +112,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, kind: disk-full }
             exp_annotations:
               summary: "The disk of a is full, so it refuses new data"
-              description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
+              description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
       - alertname: QdfsBrokenInto
         eval_time: 1m
         exp_alerts:
@@ -256,7 +256,7 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: "The disk of a is full in four days if it goes on like this"
-              description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
+              description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
 
   - interval: 4m
     input_series:

@@ -4,13 +4,14 @@ import type { Client } from "../../client/client.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { formatSize } from "../../core/base/units.ts";
+import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { type Shortage, shortagesOf } from "../../core/cluster/capacity/room.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { Output } from "../output/output.ts";
 import { newestMap } from "./newest-map.ts";
 
 const DISKS_SHOWN_MAX = 3;
-const MAKE_ROOM = "add a disk or a machine, or free space (see `qdfs du --reclaimable`)";
+const MAKE_ROOM = `add a disk or a machine (${ADDING_GUIDE}), or free space (see \`qdfs du --reclaimable\`)`;
 
 export function ignoreSpaceFlag(): boolean {
   return Option.Boolean("--ignore-space", false, { description: "begin even if the data does not seem to fit" });

@@ -6,6 +6,7 @@ import type { Client } from "../../client/connect.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
+import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import { canHoldBytes } from "../../core/doctor/storage.ts";
 import { LEVEL_NOTICE } from "../../frontends/buckets/leading-slashes.ts";
@@ -62,7 +63,7 @@ export async function importDirectory(
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
     const roomBytes = (await client.status()).nodes.reduce((sum, node) => sum + canHoldBytes(node) - node.usedBytes, 0);
-    await move.requireRoom(survey, client, roomBytes, "add a DataNode, or free some space");
+    await move.requireRoom(survey, client, roomBytes, `add a disk (${ADDING_GUIDE}), or free some space`);
     survey = await move.verify(survey);
     move.requireNoObstacles();
     if (!hasPolicies(survey)) await move.copy(survey, target);

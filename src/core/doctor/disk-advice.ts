@@ -1,6 +1,6 @@
 /**
  * Words the commands that add, empty or remove a disk, for each way of running a store. Messages that cannot know the way refer
- * to `qdfs doctor` instead. test/e2e/disks/advice.test.ts lists the commands, and runs them.
+ * to `qdfs doctor` or ADDING_GUIDE instead. test/e2e/disks/advice.test.ts lists the commands, and runs them.
  */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";

@@ -1,6 +1,7 @@
 /** Findings about the mirrors that copy buckets into this cluster. */
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany, formatTime } from "../base/units.ts";
+import { ADDING_GUIDE } from "../cluster/capacity/adding-guide.ts";
 import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
@@ -22,7 +23,7 @@ export function mirrorFindings({ mirrors = [] }: Observations): readonly DoctorF
 /** What an operator can do about a copy that has no free space. */
 export function makeRoom({ bucket }: MirrorStatus): readonly string[] {
   return [
-    "qdfs du --reclaimable   # free space elsewhere, or add a disk; the mirror then goes on by itself",
+    `qdfs du --reclaimable   # free space elsewhere, or add a disk (${ADDING_GUIDE}); the mirror then goes on by itself`,
     shellCommand`qdfs purge ${`/${bucket}`} --versioned ${bucket} --older 7d   # only if the source is intact: permanently deletes what was replaced or deleted over 7 days ago`,
   ];
 }

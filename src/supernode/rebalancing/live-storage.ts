@@ -9,6 +9,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
+import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../core/cluster/capacity/storage-plan.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -117,7 +118,8 @@ export class LiveStorage {
           ? `${node} needs ${formatSize(needBytes)} of free space, and has ${formatSize(freeBytes)}`
           : `${node} would hold ${formatSize(usedBytes + growthBytes)}, and its --capacity is ${formatSize(capacityBytes)}`;
       const details = { node, needBytes, freeBytes };
-      throw new QdfsError("STORAGE_FULL", `there is no room for copies: ${why}. Add DataNodes or delete files first`, details);
+      const advice = `First delete files, or add disks (${ADDING_GUIDE})`;
+      throw new QdfsError("STORAGE_FULL", `there is no room for copies: ${why}. ${advice}`, details);
     }
   }
 

@@ -6,6 +6,7 @@ import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../../limits.ts";
 import type { ClusterMap, SetStorageRequest, StorageScheme } from "../../wire/messages.ts";
 import { isCode } from "../../wire/stripe.ts";
 import { withFeature } from "../levels/store-level.ts";
+import { ADDING_GUIDE } from "./adding-guide.ts";
 import { countDomains, type Domain, domainOf, fillablePlaces, largestDomain, whyCodeDoesNotFit } from "./domains.ts";
 import { withHolders } from "./holders.ts";
 import { type Code, DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
@@ -60,7 +61,7 @@ export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: str
   if (!storage) return;
   const got = fillablePlaces(after, storage);
   if (got >= fillablePlaces(before, storage)) return;
-  const advice = "Add DataNodes first, or choose another code with qdfs storage set";
+  const advice = `Add disks or machines first (${ADDING_GUIDE}), or choose another code with qdfs storage set`;
   throw new QdfsError(
     "CLUSTER_WAITING",
     `${what}, the erasure code does not fit: ${whyCodeDoesNotFit(after, storage)}. ${advice}`,
