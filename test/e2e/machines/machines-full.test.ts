@@ -133,3 +133,26 @@ test.if(WITH_MACHINES)("a server leaves a disk that another program has filled t
   }
   await server.expectRoom(FOR_ROOM.replace(" /data1", ""));
 });
+
+test.if(WITH_MACHINES)("three full machines get room from another disk in each, and keep three copies", async () => {
+  await using network = await TestNetwork.create(3);
+  const [first] = network.machines;
+  const objects = new StoredObjects();
+  for (const machine of network.machines)
+    for (const [index, size] of ["150m", "1g"].entries())
+      await machine.shell(`mount --mkdir -t tmpfs -o size=${size} disk ${network.mount}/data${index + 1}`);
+  await network.startAll([...network.list(3), "--bucket", BUCKET]);
+  await objects.putSome(first);
+  expect(await objects.putIfRoom(first, 1_000, MIB)).toBe(false);
+  for (const machine of network.machines) {
+    await machine.stop();
+    await machine.start(network.list(3, 2)).ready;
+  }
+  const disksWith = async (bytes: number) => (await first.rows(["nodes"])).filter(({ freeBytes }) => freeBytes > bytes).length;
+  await until(async () => (await disksWith(0)) === 6, "all disks have joined");
+  await first.ok(["weights", "size"]);
+  await until(async () => (await disksWith(75 * MIB)) === 6, "data has moved");
+  expect(await objects.putIfRoom(first, 40, MIB / 4)).toBe(true);
+  await objects.compare(first);
+  expect((await first.rows(["status"]))[0].quorum.n).toBe(3);
+});
