@@ -254,7 +254,8 @@ function exposed(
   const { n, w, r } = observations.map.policy;
   // If a write needs every copy, room would not make a failure any less harmful.
   if (away.length === 0 && (full.length === 0 || w === n) && !lacksShards) {
-    if (w < n && r < n && observations.map.partitions.some(({ sets }) => sets.length > 1)) {
+    const { map } = observations;
+    if (w < n && r < n && map.partitions.some((one) => one.sets.length > 1 || lacksReplicas(map, one))) {
       const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
@@ -276,9 +277,10 @@ function exposed(
   ];
 }
 
-/** Only machines with several DataNodes: `exposed` covers those with one. */
+/** Only machines with several DataNodes: `exposed` covers those with one, and stores with one copy. */
 function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>): readonly DoctorFinding[] {
   const { map } = observations;
+  if (map.policy.n === 1 && !map.storage) return [];
   const hosts = hostExposures(map, live);
   const examples = hosts.flatMap((host) => {
     const words = host.nodes.length < 2 ? "" : formatExposure(observations, `${host.hostId} (${nodeList(host.nodes)})`, host);

@@ -55,6 +55,18 @@ test("a disk for room is not offered as the cure for having only one copy", () =
   expect(exposed([1])).toMatchObject({ severity: "note", fix: exposed([]).fix });
 });
 
+test("the risk of one copy on two disks is reported once, with the way to more copies", () => {
+  const found = diagnose(observed({ listed: true }, { ...SINGLE, nodes: 2, hosts: ["a", "a"] }));
+  const lastSteps = found.filter(({ kind }) => kind.endsWith("exposed")).map(({ fix }) => fix.at(-1));
+  expect(lastSteps).toEqual(["qdfs quorum set majority,n=3"]);
+});
+
+test("a quorum whose copying has not begun yet is not advised again", () => {
+  const before = observed({ listed: true }, { ...SINGLE, nodes: 3 });
+  const map = { ...before.map, policy: { ...before.map.policy, n: 3, w: 2, r: 2 } };
+  expect(diagnose({ ...before, map }).find(({ kind }) => kind === "exposed").fix[0]).toStartWith("qdfs status");
+});
+
 test("while data moves, the advice for a full disk begins with that", () => {
   const still = observed({ listed: true }, { ...SINGLE, nodes: 2, full: [1] });
   const partitions = still.map.partitions.map((one) => ({ ...one, sets: [...one.sets, { ...one.sets[0], nodes: [2] }] }));
