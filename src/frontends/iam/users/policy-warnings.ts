@@ -1,5 +1,6 @@
 /** The warnings about the policies of users, groups and service accounts. Pure. */
 
+import { groupBy } from "../../../core/base/group-by.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { earlierReadingWarnings } from "../policy/earlier-reading.ts";
 import { parseUserPolicy } from "../policy/user-dialect.ts";
@@ -59,6 +60,6 @@ function indexByPolicy({ users, groups }: Users): (policy: string) => readonly s
     ...[...groups.values()].sort(byName),
   ];
   const attachments = holders.flatMap(({ policies, members }) => policies.map((policy) => ({ policy, members })));
-  const index = Map.groupBy(attachments, ({ policy }) => policy);
+  const index = groupBy(attachments, ({ policy }) => policy);
   return (policy) => [...new Set(index.get(policy)?.flatMap(({ members }) => members))];
 }
