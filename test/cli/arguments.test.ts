@@ -41,7 +41,9 @@ test("a server can get each of its flags from a parent process", () => {
     expect(help).toBeTrue();
     const hidden = [
       "--listed",
+      "--store-command",
       "--store-data",
+      "--store-nodes",
       "--supervised-nodes",
       "--served-data",
       "--unserved-data",

@@ -39,6 +39,7 @@ const MAY_BE_ABSENT = new Set([
   "LeadRequest.inForce",
   "LeadRequest.lastSeen",
   "LeadRequest.proposed",
+  "ListFilesReply.cluster",
   "MapReply.clock",
   "MapReply.grant",
   "MapReply.health",

@@ -11,7 +11,7 @@ const levelsOnDisk = ({ members }: MemoryCluster) => members.map(({ store }) => 
 async function raised(): Promise<MemoryCluster> {
   const cluster = new MemoryCluster();
   const client = await cluster.client();
-  await cluster.until(client.requireFeature("strictBuckets", "it works"));
+  await cluster.until(client.requireFeature("leadingSlashes", "it works"));
   return cluster;
 }
 
