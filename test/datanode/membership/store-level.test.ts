@@ -19,7 +19,7 @@ test("the level rises with its first use, once, and files can still be changed",
   const cluster = new MemoryCluster();
   const client = await cluster.client();
   expect(levelsOnDisk(cluster)).toEqual([0, 0, 0]);
-  await cluster.until(client.requireFeature("strictBuckets", "it works"));
+  await cluster.until(client.requireFeature("leadingSlashes", "it works"));
   expect(levelsOnDisk(cluster)).toEqual([STORE_LEVEL, STORE_LEVEL, STORE_LEVEL]);
   const { version } = cluster.superNode.map;
   await cluster.until(cluster.superNode.raiseStoreLevel({ level: STORE_LEVEL }));
