@@ -3,6 +3,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import type { ClusterMap, Node } from "../wire/messages.ts";
+import { drain } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
@@ -14,7 +15,7 @@ export function addedNodeFindings({ map, addedNodes = [] }: Pick<Observations, "
   const examples = added.map(({ number, grpc }) => `${nodeName(number)} at ${grpc} was started separately`);
   const fix = [
     shellCommand`qdfs quorum set majority,n=${Math.min(3, nodes.length)}   # keeps more copies; you must still start the added DataNodes yourself`,
-    ...added.map(({ number }) => shellCommand`qdfs drain ${nodeName(number)}   # or move its files back, before you stop it`),
+    ...added.map(({ number }) => drain(number, "or move its files back, before you stop it")),
   ];
   return [finding("one-copy-spread", "warning", what, { examples, fix })];
 }

@@ -1,11 +1,10 @@
 /** Findings about partitions that are moving to other replicas: changes that are stuck, and moves that cannot start. */
 
-import { nodeName } from "../base/ids.ts";
-import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
 import { Standing } from "../wire/messages.ts";
+import { drainCancellation } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
@@ -58,5 +57,5 @@ export function cancelHints(observations: Observations): readonly string[] {
   const live = answering(observations);
   return observations.map.nodes
     .filter((node) => standingOf(node) === Standing.DRAINING && live.has(node.number))
-    .map(({ number }) => shellCommand`qdfs drain --cancel ${nodeName(number)}   # only if it may stay: its data moves back`);
+    .map(({ number }) => drainCancellation(number, "only if it may stay: its data moves back"));
 }

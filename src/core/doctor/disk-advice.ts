@@ -1,6 +1,6 @@
 /**
- * Words the commands that add, empty or remove a disk, for each way of running a store. Messages that cannot know the way refer
- * to `qdfs doctor` or ADDING_GUIDE instead. test/e2e/disks/advice.test.ts lists the commands, and runs them.
+ * Words the commands that add, empty, replace or remove a disk, for each way of running a store. Messages that cannot know the
+ * way refer to `qdfs doctor` or ADDING_GUIDE instead. test/e2e/disks/advice.test.ts lists the commands and their tests.
  */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
@@ -10,10 +10,12 @@ import { isLoopback, parseAddress } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import { hostOf } from "../cluster/map/placement.ts";
-import { placeable } from "../cluster/map/standing.ts";
+import { distinctSets } from "../cluster/map/replica-sets.ts";
+import { losesWrites, placeable } from "../cluster/map/standing.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
-import { helmReleaseOf, wayOf } from "./launch.ts";
+import { NodeState } from "../wire/messages.ts";
+import { helmReleaseOf, isListed, wayOf } from "./launch.ts";
 
 export const ONE_COPY_RISK = "the loss of any one disk then loses the store";
 const SAME_FLAGS = "restart like this, with your other flags";
@@ -126,11 +128,20 @@ export function moreMachines(map: ObservedMap): string {
   return "qdfs server URLS --cluster-secret-file FILE   # on three machines: see docs/start/cluster.md#from-one-machine-to-three";
 }
 
+/** The command that moves all data off a DataNode. With "NODE", the reader chooses which. */
+export function drain(node: NodeNumber | "NODE", remark: string): string {
+  return line([shellCommand`qdfs drain ${node === "NODE" ? node : nodeName(node)}`, remark]);
+}
+
+/** The command that puts a draining or drained DataNode back into use. */
+export function drainCancellation(number: NodeNumber, remark?: string): string {
+  return line([shellCommand`qdfs drain --cancel ${nodeName(number)}`, remark]);
+}
+
 /** The commands that empty a DataNode which still runs. If the drain would be refused, a disk is added first. */
 export function emptying(map: ObservedMap, number: NodeNumber, condition: string): readonly string[] {
-  const drain = shellCommand`qdfs drain ${nodeName(number)}`;
-  if (canDrain(map, number)) return [line([drain, condition])];
-  return [addition(map, condition), line([drain, "after that. Keep its disk until then: it may have the only copies"])];
+  if (canDrain(map, number)) return [drain(number, condition)];
+  return [addition(map, condition), drain(number, "after that. Keep its disk until then: it may have the only copies")];
 }
 
 /** The command that removes a drained DataNode. */
@@ -141,4 +152,67 @@ export function removal(map: ObservedMap, number: NodeNumber): string {
     way === "list" && "then take its directory off the list",
     way === "chart" && "then lower datanode.replicas if it is the last pod, and delete its claim and its pod",
   ]);
+}
+
+/** The command that removes a DataNode without draining it. */
+export function deadRemoval(number: NodeNumber, condition: string): string {
+  return line([shellCommand`qdfs remove --dead ${nodeName(number)}`, condition]);
+}
+
+/** The command that replaces the DataNode or the machine of this name. */
+export function replacement(name: string, remark: string): string {
+  return line([shellCommand`qdfs replace ${name}`, remark]);
+}
+
+/** The command that replaces DataNodes or machines which may have had the only copies of some writes. */
+export function replacementWithLoss(names: readonly string[]): string {
+  return line([
+    shellCommand`qdfs replace ${names} --accept-loss`,
+    "only if all these disks are lost, after you have mounted empty ones. Data that only they had is lost",
+  ]);
+}
+
+export const RECOVERY_WITH_LOSS =
+  "qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies, and without the data that only they had";
+
+/** After a loss, the owner of a list either replaces what is lost, or continues without it. */
+interface Choice {
+  readonly replace: string;
+  readonly shrink: string;
+}
+
+export function lostDiskChoice(number: NodeNumber): Choice {
+  return {
+    replace: replacement(nodeName(number), "only if its disk is lost, after you have mounted an empty one"),
+    shrink: drain(number, "if you have taken it off the list"),
+  };
+}
+
+export function lostMachineChoice(machine: string): Choice {
+  return {
+    replace: replacement(machine, "only if its disks are lost, after you have started it with empty ones"),
+    shrink: line([shellCommand`qdfs retire ${machine} --dead`, "only if it is lost, and gets no replacement"]),
+  };
+}
+
+/** The command that retires a machine whose servers have all been removed. */
+export function retirement(machine: string): string {
+  return line([shellCommand`qdfs retire ${machine}`, "only if it has left permanently"]);
+}
+
+/** How to get rid of a disk that still runs. In a list without enough other disks for a drain, it is replaced if that is safe. */
+export function dyingDiskHints(map: ObservedMap, number: NodeNumber, condition: string): readonly string[] {
+  if (!isListed(map) || canDrain(map, number)) return emptying(map, number, condition);
+  const absent = map.nodes.filter((node) => node.number === number || node.state === NodeState.DOWN);
+  const without = new Set(absent.map((node) => node.number));
+  if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
+    return emptying(map, number, condition);
+  return [replacement(nodeName(number), "only if its disk is dying, after you have mounted an empty one instead")];
+}
+
+/** How to give up a disk whose database stays unreadable. */
+export function lastResortHints(map: ObservedMap, number: NodeNumber): readonly string[] {
+  const remove = deadRemoval(number, "if it cannot be drained; stop it first, and keep its disk until this has finished");
+  const canRemove = map.policy.n > 1 && (!isListed(map) || canDrain(map, number));
+  return [...dyingDiskHints(map, number, "if the error stays"), ...(canRemove ? [remove] : [])];
 }

@@ -1,17 +1,20 @@
-/** The commands with which a cluster of `qdfs server` gets over the permanent loss of disks and machines. */
+/** Chooses the commands with which a cluster of `qdfs server` gets over the permanent loss of disks and machines. */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { shellCommand } from "../base/shell.ts";
-import type { ObservedMap } from "../cluster/health/health.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { SALVAGE_RUNBOOK } from "../cluster/map/salvage.ts";
 import { deadOf, losesWrites, placeable } from "../cluster/map/standing.ts";
 import { hasSeveral } from "../cluster/map/supernodes.ts";
 import { accountLabel, labelIn, machineOf, machinesIn, nodesOn } from "../cluster/membership/machines.ts";
-import { canDrain } from "../cluster/membership/replacement.ts";
-import { NodeState } from "../wire/messages.ts";
-import { emptying } from "./disk-advice.ts";
+import {
+  lostDiskChoice,
+  lostMachineChoice,
+  RECOVERY_WITH_LOSS,
+  replacement,
+  replacementWithLoss,
+  retirement,
+} from "./disk-advice.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { isListed } from "./launch.ts";
@@ -36,44 +39,18 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   if (outcome.lost.length > 0) return [SALVAGE];
   if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
-    return [
-      shellCommand`qdfs replace ${names} --accept-loss   # only if all these disks are lost, after you have mounted empty ones. Data that only they had is lost`,
-      ...(!hasSeveral(map) && outcome.unreadable.length > 0
-        ? [
-            "qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies, and without the data that only they had",
-          ]
-        : []),
-    ];
+    const canRecover = !hasSeveral(map) && outcome.unreadable.length > 0;
+    return [replacementWithLoss(names), ...(canRecover ? [RECOVERY_WITH_LOSS] : [])];
   }
   const staying = placeable(map).filter(({ number }) => live.has(number));
   const canShrink = ledStatus(observations) !== undefined && staying.length >= map.policy.n;
   const hints = lost.flatMap((number) => {
     const [name, { grpc, vacated }] = [nameOf(number), nodeOf(map, number)];
-    if (vacated && grpc === NO_ADDRESS) return [shellCommand`qdfs replace ${name}   # finishes its replacement`];
-    const [replace, shrink] =
-      name === nodeName(number)
-        ? [
-            shellCommand`qdfs replace ${name}   # only if its disk is lost, after you have mounted an empty one`,
-            shellCommand`qdfs drain ${name}   # if you have taken it off the list`,
-          ]
-        : [
-            shellCommand`qdfs replace ${name}   # only if its disks are lost, after you have started it with empty ones`,
-            shellCommand`qdfs retire ${name} --dead   # only if it is lost, and gets no replacement`,
-          ];
+    if (vacated && grpc === NO_ADDRESS) return [replacement(name, "finishes its replacement")];
+    const { replace, shrink } = name === nodeName(number) ? lostDiskChoice(number) : lostMachineChoice(name);
     return canShrink ? [replace, shrink] : [replace];
   });
   return [...new Set(hints)];
-}
-
-/** How to get rid of a disk that still runs. In a list without enough other disks for a drain, it is replaced if that is safe. */
-export function dyingDiskHints(map: ObservedMap, number: NodeNumber, condition: string): readonly string[] {
-  if (!isListed(map) || canDrain(map, number)) return emptying(map, number, condition);
-  const name = nodeName(number);
-  const absent = map.nodes.filter((node) => node.number === number || node.state === NodeState.DOWN);
-  const without = new Set(absent.map((node) => node.number));
-  if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
-    return emptying(map, number, condition);
-  return [shellCommand`qdfs replace ${name}   # only if its disk is dying, after you have mounted an empty one instead`];
 }
 
 /** Reports the accounts of machines whose servers were removed one by one. */
@@ -85,7 +62,7 @@ export function machineFindings({ map, accounts = [], wallMs }: Observations): r
     if (label === undefined || present.has(label)) return [];
     return finding("machine-left", "note", `${label} has no servers in the cluster, but its accounts are still valid`, {
       examples: own.map(({ name }) => name),
-      fix: [shellCommand`qdfs retire ${label}   # only if it has left permanently`],
+      fix: [retirement(label)],
     });
   });
 }

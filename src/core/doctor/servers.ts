@@ -14,13 +14,13 @@ import { lastAddressOf } from "../cluster/membership/replacement.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { clockFindings } from "./clocks.ts";
-import { addition, removal } from "./disk-advice.ts";
+import { addition, deadRemoval, drainCancellation, dyingDiskHints, removal } from "./disk-advice.ts";
 import { diskFindings, diskStep } from "./disks.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { restoreSteps } from "./fork.ts";
 import { isListed, managedStart } from "./launch.ts";
-import { dyingDiskHints, machineFindings, replaceHints, SALVAGE } from "./machines.ts";
+import { machineFindings, replaceHints, SALVAGE } from "./machines.ts";
 import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
 import { canFollowNewSuperNode, superNodeFindings } from "./supernodes.ts";
 
@@ -112,7 +112,7 @@ function nodeFindings(
     const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
     found.push(
       finding("node-drained", "note", what, {
-        fix: [removal(observations.map, number), shellCommand`qdfs drain --cancel ${name}   # to use it again`],
+        fix: [removal(observations.map, number), drainCancellation(number, "to use it again")],
       }),
     );
   }
@@ -242,6 +242,6 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
-    ...lost.map((number) => shellCommand`qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
+    ...lost.map((number) => deadRemoval(number, "only if it never comes back")),
   ];
 }

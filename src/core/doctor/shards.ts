@@ -1,5 +1,4 @@
 /** Findings about erasure coding: stripes that lack shards, unassigned shards, and a code that would save space. */
-import { nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
@@ -10,7 +9,7 @@ import { lacksShards } from "../cluster/health/health.ts";
 import { isGone, standingOf } from "../cluster/map/standing.ts";
 import { MIB } from "../limits.ts";
 import { Standing } from "../wire/messages.ts";
-import { addition } from "./disk-advice.ts";
+import { addition, drainCancellation } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
@@ -66,7 +65,7 @@ function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {
       examples: [whyCodeDoesNotFit(map, map.storage) ?? []].flat(),
       fix: [
         addition(map, "on a machine that has few"),
-        ...draining.map(({ number }) => shellCommand`qdfs drain --cancel ${nodeName(number)}`),
+        ...draining.map(({ number }) => drainCancellation(number)),
         shellCommand`qdfs storage set ${other} --dry-run`,
       ],
     }),

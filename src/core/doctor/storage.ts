@@ -1,6 +1,6 @@
 /** Findings about disks: free space, and the alarms that DataNodes raise. */
 
-import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { shortagesOf } from "../cluster/capacity/room.ts";
@@ -12,10 +12,8 @@ import { FREE_BYTES_MIN } from "../limits.ts";
 import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
 import { NodeState, Standing } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
-import { moreRoom } from "./disk-advice.ts";
+import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
 import { type DoctorFinding, finding, type Severity } from "./finding.ts";
-import { isListed } from "./launch.ts";
-import { dyingDiskHints } from "./machines.ts";
 import type { Observations } from "./observations.ts";
 
 /** A DataNode that uses more than this share of its capacity is reported. */
@@ -40,7 +38,7 @@ export function roomHints({ map, status }: Observations): readonly string[] {
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
     ...moreRoom(map),
-    ...(canDrainFullest(map, status?.nodes ?? []) ? ["qdfs drain NODE   # moves all its data to others"] : []),
+    ...(canDrainFullest(map, status?.nodes ?? []) ? [drain("NODE", "moves all its data to others")] : []),
   ];
 }
 
@@ -146,14 +144,6 @@ function rereadHints(node: string): readonly string[] {
   return [
     shellCommand`qdfs scrub --node ${node}   # after you have removed the cause: check the owner of the files, the mount and the disk`,
   ];
-}
-
-/** How to give up a disk whose database stays unreadable. */
-function lastResortHints(map: Observations["map"], number: NodeNumber): readonly string[] {
-  const name = nodeName(number);
-  const remove = shellCommand`qdfs remove --dead ${name}   # if it cannot be drained; stop it first, and keep its disk until this has finished`;
-  const canRemove = map.policy.n > 1 && (!isListed(map) || canDrain(map, number));
-  return [...dyingDiskHints(map, number, "if the error stays"), ...(canRemove ? [remove] : [])];
 }
 
 /** An alarm of a kind that this version does not know is shown in its own words. */

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { dyingDiskHints } from "../../../src/core/doctor/disk-advice.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
-import { dyingDiskHints } from "../../../src/core/doctor/machines.ts";
 import { Standing } from "../../../src/core/wire/messages.ts";
 import { mapOf, observationsOf, observedMembers } from "./fakes.ts";
 
