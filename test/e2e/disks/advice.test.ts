@@ -1,12 +1,22 @@
 /**
- * Runs the suggested commands that add, empty or remove a disk, as they are printed. These are the commands, and their tests:
+ * Tests the suggested commands that add, empty, replace or remove a disk (src/core/doctor/disk-advice.ts).
  *
+ * These commands are run as the doctor prints them, though not for every finding that suggests them:
  *   qdfs server DIR|LIST NEW_DIR… [--quorum], qdfs up --nodes, qdfs datanode       here
  *   qdfs drain [--cancel], qdfs remove [--dead], qdfs quorum set, qdfs weights     here
- *   qdfs replace                                           ../cluster/replacement.test.ts, ../bad-year
- *   qdfs replace --accept-loss, qdfs retire, qdfs recover  ../machines/machines-exits.test.ts
- *   qdfs token create --node                               ../security/secure.test.ts
- *   qdfs server URLS, systemctl restart, helm upgrade      only their wording, in test/core/doctor/disk-advice.test.ts
+ *   qdfs replace NODE|MACHINE                          ../cluster/replacement.test.ts, ../bad-year/follow-the-doctor.test.ts
+ *   qdfs replace --accept-loss, qdfs retire --dead     ../machines/machines-exits.test.ts
+ *   qdfs recover --accept-loss                         ../machines/machines-exits.test.ts
+ *
+ * These are run, but not in answer to a finding:
+ *   qdfs quorum set majority,n=1                       ../machines/machines-full.test.ts
+ *   qdfs server URLS                                   ../machines/machines-growth.test.ts
+ *   qdfs retire                                        ../machines/machines-exits.test.ts
+ *   qdfs token create --node, qdfs supernode --host    ../security/secure.test.ts
+ *   qdfs remove --dead --accept-loss                   ../cluster/shrink.test.ts
+ *
+ * For these ways of adding a disk, test/core/doctor/disk-advice.test.ts checks only the wording:
+ *   qdfs server DIR --nodes, systemctl restart, helm upgrade
  */
 import { expect, test } from "bun:test";
 import { WITH_MACHINES } from "../machines.ts";
@@ -58,8 +68,8 @@ slow("`qdfs up` with one DataNode gets three copies", async () => {
 });
 
 slow("a DataNode that was added by hand gives its files back", async () => {
-  await using store = await AdvisedStore.create(["qdfs server data"]);
-  await store.start("qdfs datanode --port 0 --data added --supernode 127.0.0.1:7000");
+  const added = "qdfs datanode --port 0 --data added --supernode 127.0.0.1:7000";
+  await using store = await AdvisedStore.create(["qdfs server data", added]);
   await store.untilBalanced();
   await store.follow("one-copy-spread", ["qdfs drain "]);
   await store.follow("node-drained", ["qdfs drain --cancel "]);
