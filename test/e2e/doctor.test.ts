@@ -134,17 +134,18 @@ describe("qdfs doctor", () => {
       await cluster.node(1).stop("SIGKILL");
       await cluster.node(1).start();
     }
-    const { findings } = await diagnosed(cluster, ({ kinds }) => kinds.includes("node-flapping"));
+    // The hold lasts only FLAP_HOLD_MS. On a busy machine, that is too short to ask one after the other.
+    const [{ findings }, [, held], metrics] = await Promise.all([
+      diagnosed(cluster, ({ kinds }) => kinds.includes("node-flapping")),
+      cluster.rows<{ id: string; state: string; flaps: number; heldForMs: number; leads: number }>(["nodes"]),
+      fetch(`http://${cluster.supernode.ready.http}/metrics`).then((response) => response.text()),
+    ]);
     expect(findings.find(({ kind }) => kind === "node-flapping")?.what).toStartWith(
       "dn-2 is flapping: it failed and returned 3 times recently",
     );
-    const [, held] = await cluster.rows<{ id: string; state: string; flaps: number; heldForMs: number; leads: number }>([
-      "nodes",
-    ]);
     expect(held).toMatchObject({ id: "dn-2", state: "up", flaps: 3, leads: 0 });
     expect(held?.heldForMs).toBeGreaterThan(0);
     expect(held?.heldForMs).toBeLessThanOrEqual(FLAP_HOLD_MS);
-    const metrics = await (await fetch(`http://${cluster.supernode.ready.http}/metrics`)).text();
     expect(metrics).toContain('qdfs_node_held{node="dn-2"} 1');
     await putText(cluster, "/a", "y"); // it still serves
     await diagnosed(cluster, ({ healthy }) => healthy);
