@@ -92,6 +92,15 @@ const NOTHING_COUNTED: Counts = {
   mapVersion: 0,
 };
 
+/** What a running survey has found so far. */
+interface Findings {
+  readonly counts: Counts;
+  /** How many stripes can still lose 0, 1, 2, … shards. */
+  readonly spares: number[];
+  readonly waitsFor: Set<string>;
+  tasks: Task[];
+}
+
 export class StripeKeeper {
   readonly #parts: StripeKeeperParts;
   readonly worker: Worker;
@@ -165,37 +174,42 @@ export class StripeKeeper {
   // ---------------------------------------------------------------------------------------------------------- survey
 
   async #survey(): Promise<void> {
-    const { chunks, maps, runtime, stripeRecords, stripeSteps } = this.#parts;
-    const situation = withCachedStates(stripeSteps.situation);
-    const counts = { ...NOTHING_COUNTED, mapVersion: situation.map.version };
-    const spares: number[] = [];
-    const waitsFor = new Set<string>();
+    const situation = withCachedStates(this.#parts.stripeSteps.situation);
     const hasRoom = this.#hasRoomForCopies();
-    let tasks: Task[] = [];
+    const counts = { ...NOTHING_COUNTED, mapVersion: situation.map.version };
+    const found: Findings = { counts, spares: [], waitsFor: new Set(), tasks: [] };
     this.#dueMs = Number.POSITIVE_INFINITY;
     for await (const page of this.#pages()) {
-      for (const { chunk, sizeBytes } of page) {
-        if (maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) continue;
-        const recorded = stripeRecords.of(chunk);
-        // Such a copy is never encoded, so `storage set` must not wait for it.
-        if (recorded === undefined && chunks.bad.isGivenUp(chunk)) continue;
-        const next = nextStep(situation, chunk, sizeBytes, recorded);
-        const spare = recorded === undefined || recorded.hasCopy ? undefined : spareOf(recorded, situation);
-        count(counts, spares, sizeBytes, spare, next);
-        if (recorded?.stripe.unchecked) counts.uncheckedBytes += sizeBytes;
-        if (next === undefined || chunks.bad.has(chunk)) continue;
-        for (const node of next.waitsFor) waitsFor.add(node === NO_HOLDER ? "a DataNode for an empty place" : nodeName(node));
-        const isWhole = spare !== undefined && spare === recorded?.stripe.m;
-        if (next.step === "restore-copy" && isWhole && !hasRoom) waitsFor.add("room for copies");
-        else if (next.waitMs > 0) this.#dueMs = Math.min(this.#dueMs, runtime.clock.monotonicMs() + next.waitMs);
-        else if (next.waitsFor.length === 0) tasks.push(this.#taskFor(chunk, next.step, isWhole ? undefined : spare, situation));
-      }
-      if (tasks.length > 2 * TASKS_MAX) tasks = inOrder(tasks).slice(0, TASKS_MAX);
+      for (const row of page) this.#surveyChunk(row, situation, hasRoom, found);
+      if (found.tasks.length > 2 * TASKS_MAX) found.tasks = inOrder(found.tasks).slice(0, TASKS_MAX);
     }
     if (this.worker.isStopped) return;
+    const { spares, tasks, waitsFor } = found;
     this.#tasks = new Map(inOrder(tasks).map((task) => [task.chunk, task]));
     if (!tasks.some(({ failures }) => failures > 0)) this.#failure = "";
     this.survey = { ...counts, spares: Array.from(spares, (stripes = 0) => stripes), waitsFor: [...waitsFor].sort().join(", ") };
+  }
+
+  /** Counts one chunk. If it has a next step, adds a task for that step, or records what the step waits for. */
+  #surveyChunk({ chunk, sizeBytes }: ChunkRow, situation: ChunkState, hasRoom: boolean, found: Findings): void {
+    const { chunks, maps, runtime, stripeRecords } = this.#parts;
+    const { counts, spares, tasks, waitsFor } = found;
+    if (maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) return;
+    const recorded = stripeRecords.of(chunk);
+    // Such a copy is never encoded, so `storage set` must not wait for it.
+    if (recorded === undefined && chunks.bad.isGivenUp(chunk)) return;
+
+    const next = nextStep(situation, chunk, sizeBytes, recorded);
+    const spare = recorded === undefined || recorded.hasCopy ? undefined : spareOf(recorded, situation);
+    count(counts, spares, sizeBytes, spare, next);
+    if (recorded?.stripe.unchecked) counts.uncheckedBytes += sizeBytes;
+    if (next === undefined || chunks.bad.has(chunk)) return;
+
+    for (const node of next.waitsFor) waitsFor.add(node === NO_HOLDER ? "a DataNode for an empty place" : nodeName(node));
+    const isWhole = spare !== undefined && spare === recorded?.stripe.m;
+    if (next.step === "restore-copy" && isWhole && !hasRoom) waitsFor.add("room for copies");
+    else if (next.waitMs > 0) this.#dueMs = Math.min(this.#dueMs, runtime.clock.monotonicMs() + next.waitMs);
+    else if (next.waitsFor.length === 0) tasks.push(this.#taskFor(chunk, next.step, isWhole ? undefined : spare, situation));
   }
 
   /** Whether something has changed since the last survey began. */
