@@ -107,7 +107,7 @@ export class Housekeeping {
     const { runtime, store, chunks, maps, workers } = this.#parts;
     // A change at another DataNode, such as a new lifecycle rule, can turn data here into garbage.
     const followed = this.#parts.repairs.catchUp.followedCount;
-    workers.sittings.observe(`${store.sequence} ${followed} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
+    workers.maintenance.observe(`${store.sequence} ${followed} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
     const nowMs = runtime.clock.monotonicMs();
     // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
     const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;
@@ -131,7 +131,7 @@ export class Housekeeping {
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
     const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
     alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN);
-    this.#forecast.measured(this.#freeBytes, this.#parts.workers.sittings.isAwake);
+    this.#forecast.measured(this.#freeBytes, this.#parts.workers.maintenance.isAwake);
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();
       repairs.files.retryNow();

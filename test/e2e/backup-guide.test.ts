@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { block } from "../install/shell.ts";
 import { builtBinary, bytesOf, PATIENCE_MS, scratch, until } from "../support/harness.ts";
-import { FIFTH_RELEASE, releaseOf } from "../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../support/old-release.ts";
 import { expectTranscript } from "../support/transcript.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 
@@ -125,7 +125,7 @@ test.if(WITH_MACHINES)("a missing backup disk stops no server, and its record su
   await machine.start([...args, "--backup-to", `${network.mount}/usb`]).says("the backup has failed");
   await photosAt(machine).write("a", "one");
   expect(readdirSync(machine.disks)).toEqual(["data"]);
-  for (const binary of [releaseOf(FIFTH_RELEASE.commit), builtBinary()]) {
+  for (const binary of [releaseOf(RELEASE_0_4_0.commit), builtBinary()]) {
     await machine.stop();
     machine.binary = binary;
     await machine.start(args).ready;

@@ -8,7 +8,7 @@ import { DIST, ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { builtBinary } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE } from "../support/old-release.ts";
+import { RELEASE_0_3_0, RELEASE_0_4_0 } from "../support/old-release.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const canRun = LONG && process.getuid?.() === 0 && Bun.which("dpkg") !== null;
@@ -49,7 +49,7 @@ describe.if(canRun)("the Debian package", () => {
     await buildDeb(builtBinary(), "all", join(packages, "new.deb"), newDir());
   });
 
-  test.each([FOURTH_RELEASE, FIFTH_RELEASE])(
+  test.each([RELEASE_0_3_0, RELEASE_0_4_0])(
     "keeps edited settings of $commit through an upgrade and a rollback",
     ({ commit }) => {
       packRelease(commit);

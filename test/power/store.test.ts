@@ -6,7 +6,7 @@ import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
-import { DiskPace } from "../../src/adapters/storage/files/disk-pace.ts";
+import { DiskLatency } from "../../src/adapters/storage/files/disk-latency.ts";
 import type { KeyFiles } from "../../src/adapters/storage/files/key-file.ts";
 import { KEY_BYTES } from "../../src/adapters/storage/files/sealing-key.ts";
 import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catalogue-store.ts";
@@ -166,11 +166,11 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
 /** The same on a disk that seems slow. Chunks are then flushed in rounds, and commits on another thread. */
 function slowNodeLife(seed: number): Life {
   const life = nodeLife(seed);
-  const { observe } = DiskPace.prototype;
+  const { observe } = DiskLatency.prototype;
   return {
     ...life,
     async live(data, acknowledge) {
-      using _ = spyOn(DiskPace.prototype, "observe").mockImplementation(function (this: DiskPace) {
+      using _ = spyOn(DiskLatency.prototype, "observe").mockImplementation(function (this: DiskLatency) {
         observe.call(this, 10);
       });
       await life.live(data, acknowledge);

@@ -6,17 +6,17 @@ import { scratch } from "./harness.ts";
 const ROOT = resolve(import.meta.dir, "../..");
 
 /** The commit of each release, and the highest format level that it knows. The first has neither secure clusters nor S3. */
-export const FIRST_RELEASE = { commit: "a6c85b6", level: 1 } as const;
-export const SECOND_RELEASE = { commit: "c9786a70", level: 4 } as const;
-/** It adds several SuperNodes, erasure codes, bucket policies and mounts, and knows store level 1. */
-export const THIRD_RELEASE = { commit: "be21d14c", level: 4 } as const;
-/** It adds users, mirrors, the move from MinIO and lists of machines, and knows store level 2. */
-export const FOURTH_RELEASE = { commit: "1801e9aa", level: 4 } as const;
-/** Version 0.4.0. It adds the cluster time, automatic purging and `--keep` for mirrors, and knows store level 3. */
-export const FIFTH_RELEASE = { commit: "cd9c0783", level: 4 } as const;
-/** Version 0.5.0. It adds backups (format 1), reads of the past, single sign-on and the gRPC service `Files`. */
-export const SIXTH_RELEASE = { commit: "98b6e87b", level: 4 } as const;
-/** It adds provisioning files, strict buckets and the role `editor`, and knows store level 4. */
+export const RELEASE_0_1_0_FORMAT_1 = { commit: "a6c85b6", level: 1 } as const;
+export const RELEASE_0_1_0 = { commit: "c9786a70", level: 4 } as const;
+/** This release adds several SuperNodes, erasure codes, bucket policies and mounts, and knows store level 1. */
+export const RELEASE_0_2_0 = { commit: "be21d14c", level: 4 } as const;
+/** This release adds users, mirrors, the move from MinIO and lists of machines, and knows store level 2. */
+export const RELEASE_0_3_0 = { commit: "1801e9aa", level: 4 } as const;
+/** This release adds the cluster time, automatic purging and `--keep` for mirrors, and knows store level 3. */
+export const RELEASE_0_4_0 = { commit: "cd9c0783", level: 4 } as const;
+/** This release adds backups (format 1), reads of the past, single sign-on and the gRPC service `Files`. */
+export const RELEASE_0_5_0 = { commit: "98b6e87b", level: 4 } as const;
+/** This release adds provisioning files, strict buckets and the role `editor`, and knows store level 4. */
 export const RELEASE_0_6_0 = { commit: "95bd672f", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */

@@ -72,10 +72,10 @@ export class ChunkPut {
       this.#end = resolve;
     });
     const replicas = replicasOf(put.configuration);
-    const brisk = replicas.filter((node) => !stores.lags(node));
-    const enough = reaches(put.configuration, writeNeed, new Set(brisk));
+    const responsive = replicas.filter((node) => !stores.lags(node));
+    const enough = reaches(put.configuration, writeNeed, new Set(responsive));
     this.#heldBack = enough ? replicas.filter((node) => stores.lags(node)) : [];
-    for (const node of enough ? brisk : replicas) this.#start(node);
+    for (const node of enough ? responsive : replicas) this.#start(node);
     if (this.#heldBack.length === 0) return;
     // A DataNode whose disk hangs fails only after a long time, so the laggards do not wait for that.
     const cancel = runtime.timers.after(CHUNK_STALL_MS, () => this.#startHeldBack());

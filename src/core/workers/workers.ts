@@ -1,18 +1,18 @@
 /** All background workers of one server. The server stops them together, and reports their progress. */
 import { metric } from "../base/metrics/exposition.ts";
 import type { WorkerReport } from "../wire/messages.ts";
-import { Sittings } from "./sittings.ts";
+import { DailyMaintenance } from "./daily-maintenance.ts";
 import { WORKER_STATES, Worker, type WorkerContext, type WorkerOptions } from "./worker.ts";
 
 export class Workers {
   readonly #context: WorkerContext;
   readonly #all: Worker[] = [];
   /** Says when the routine work of a DataNode may use its disk. */
-  readonly sittings: Sittings;
+  readonly maintenance: DailyMaintenance;
 
   constructor(context: WorkerContext) {
     this.#context = context;
-    this.sittings = new Sittings(context.runtime.clock);
+    this.maintenance = new DailyMaintenance(context.runtime.clock);
   }
 
   /** Creates a worker. It does nothing until it is started or woken. */

@@ -79,10 +79,10 @@ export class Decider {
   atOnce(base: Head): Decision | undefined {
     const { buckets, maps } = this.#parts;
     const { map } = maps;
-    if (!hasFeature(map, "versioning")) return this.#with(base, {});
+    if (!hasFeature(map, "versioning")) return this.#decide(base, {});
     if (this.#mutate.discard && !this.#isArchive) return undefined;
     const { periods, hasNoTrash } = buckets.known(this.#path) ?? {};
-    const decision = this.#with(base, { periods }, hasNoTrash);
+    const decision = this.#decide(base, { periods }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
     if (periods === undefined) {
       if (this.#parts.clusterTime.mayHaveBeenAfter(this.#writtenAtMs)) return undefined; // the date depends on the periods
@@ -102,7 +102,7 @@ export class Decider {
     const { archive, buckets, maps } = this.#parts;
     if (this.#mutate.discard) return await this.#discard(base, this.#mutate.discard, counter, changes);
     const { periods, hasNoTrash } = (await buckets.of(this.#path)) ?? {};
-    const decision = this.#with(base, { periods: periods ?? ALWAYS }, hasNoTrash);
+    const decision = this.#decide(base, { periods: periods ?? ALWAYS }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
     if (periods === undefined) {
       if (headCodec.encode(decision.head).length <= HEAD_BYTES_MAX) return decision;
@@ -127,7 +127,7 @@ export class Decider {
     const stored = await archive.stored(this.#path, version);
     const archived = stored && fromArchive(stored, version);
     const spared = discard.sparesWindow ? await this.#window() : undefined;
-    const decision = this.#with(base, { archived, recalled: this.recalled?.version, spared });
+    const decision = this.#decide(base, { archived, recalled: this.recalled?.version, spared });
     if (decision.kind !== "revised" || stored === undefined) return decision;
     changes();
     const isLeftover = keptVersion(base, version) !== undefined;
@@ -143,7 +143,7 @@ export class Decider {
     return isKeeping(keep, this.#writtenAtMs) && (keep?.isOwn || keep?.sinceMs !== undefined) ? keep : undefined;
   }
 
-  #with(base: Head, besides: ExternalLookups, hasNoTrash = false): Decision {
+  #decide(base: Head, besides: ExternalLookups, hasNoTrash = false): Decision {
     const { maps, clusterTime } = this.#parts;
     const { policy } = maps.map;
     const terms = {

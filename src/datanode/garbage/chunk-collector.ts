@@ -185,7 +185,7 @@ export class ChunkCollector {
   /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
   async #round(): Promise<void> {
     const { runtime, workers } = this.#parts;
-    if (this.#orphans.size === 0 && !workers.sittings.allowsRoundAfter(this.#roundBeganMs)) return;
+    if (this.#orphans.size === 0 && !workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) return;
     this.#roundBeganMs = runtime.clock.monotonicMs();
     this.#met.clear();
     this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };

@@ -70,7 +70,7 @@ export class LifecycleCollector {
   /** The bucket of the previous file in this round. */
   #reported: Path | undefined;
   #roundBeganMs = 0;
-  /** Whether the last round has left work that cannot wait for a sitting: unread settings, or a period of hours. */
+  /** Whether the last round has left work that cannot wait for the daily maintenance: unread settings, or a period of hours. */
   #hasWorkLeft = false;
   /** The files that had more expired versions than one round discards, in the last round and so far in this one. */
   #backlog = { last: 0, now: 0, isRoundLong: false };
@@ -81,7 +81,7 @@ export class LifecycleCollector {
       name: "lifecycle",
       unit: "files",
       step: async () => {
-        if (this.#hasWorkLeft || parts.workers.sittings.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+        if (this.#hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) await this.round();
       },
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),

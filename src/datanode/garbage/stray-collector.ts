@@ -35,7 +35,9 @@ import { roundIntervalMs } from "./scheduling.ts";
 
 /** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
 const SUSPECTS_MAX = 16_384;
-/** The files are listed after every start, and then once in this many orphan ages: by default, in time for each daily sitting. */
+/**
+ * The files are listed after every start, and then once in this many orphan ages: by default, in time for the daily maintenance.
+ */
 const LIST_EVERY_AGES = 23;
 const LISTED_FILES_PER_SEC = 20_000;
 
@@ -74,7 +76,7 @@ export class StrayCollector {
     const { maps, runtime, workers } = this.#parts;
     const ages = (runtime.clock.monotonicMs() - this.#listedMs) / orphanAgeMs(maps.map.policy);
     try {
-      if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES && workers.sittings.isAwake) await this.#list();
+      if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES && workers.maintenance.isAwake) await this.#list();
       else if (this.#suspects.length > 0 && ages >= 1) await this.#collect();
     } catch (error) {
       this.worker.recordOrThrow(error);

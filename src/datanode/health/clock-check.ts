@@ -173,7 +173,7 @@ export class ClockCheck {
     const { clusterTime, replica, store, workers } = this.#parts;
     const [{ stored }, { diskState }] = [clusterTime, store];
     const isDue =
-      (workers.sittings.isAwake && Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS) ||
+      (workers.maintenance.isAwake && Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS) ||
       (stored.writtenAtMs > 0 && stored.clockSteps !== diskState.clockSteps) ||
       stored.clockJumpMs !== diskState.clockJumpMs;
     if (!isDue || this.#isStoring) return;

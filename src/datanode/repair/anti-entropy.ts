@@ -18,8 +18,8 @@
  * The position is kept for each peer, so an interrupted comparison continues where it stopped. After a restart everything is
  * compared again, because the restart itself may have lost data.
  *
- * On an idle store, the slow comparison runs faster, but only in the daily sitting (sittings.ts). It rests after one whole
- * round with all peers, or after as many names as the steady rate covers in a day.
+ * On an idle store, the slow comparison runs faster, but only in the daily maintenance (daily-maintenance.ts). It rests after one
+ * whole round with all peers, or after as many names as the steady rate covers in a day.
  *
  * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer
  * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts). Items with an
@@ -58,9 +58,9 @@ export const COMPARE_FAN_OUT = 16;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, then STEADY while it is in use. */
 const COMPARE_RETURN_PER_SEC = 20_000;
 export const COMPARE_STEADY_PER_SEC = 25;
-/** The rate on an idle store, and the most names of one sitting. */
+/** The rate on an idle store, and the most names of one maintenance run. */
 const COMPARE_IDLE_PER_SEC = 500;
-const COMPARE_SITTING_NAMES = (COMPARE_STEADY_PER_SEC * DAY_MS) / 1000;
+const COMPARE_DAILY_NAMES = (COMPARE_STEADY_PER_SEC * DAY_MS) / 1000;
 /** The share of the RETURN rate while clients are active. The STEADY rate is so low that clients do not notice it. */
 const COMPARE_BUSY_SHARE = 1 / 40;
 /** At the STEADY rate, a question covers only this many names, because a whole page would cause a burst of CPU time. */
@@ -132,10 +132,10 @@ export class AntiEntropy {
   readonly worker: Worker;
   /** Whether a comparison of the last round failed, so that the next round begins sooner. */
   #wasInterrupted = false;
-  /** The unfinished round: the sitting in which it began, and the peers that it has dealt with. */
-  #current: { readonly sitting: number; readonly peers: Set<NodeNumber> } | undefined;
-  /** The last sitting, and the count of compared names at which its work is done. */
-  #sitting = { number: Number.NaN, doneAt: 0 };
+  /** The unfinished round: the maintenance run in which it began, and the peers that it has dealt with. */
+  #current: { readonly day: number; readonly peers: Set<NodeNumber> } | undefined;
+  /** The last maintenance run, and the count of compared names at which its work is done. */
+  #maintenance = { number: Number.NaN, doneAt: 0 };
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
@@ -150,7 +150,7 @@ export class AntiEntropy {
     });
     this.#quick = new RateLimit(this.worker, COMPARE_RETURN_PER_SEC);
     this.#slow = new RateLimit(this.worker, COMPARE_IDLE_PER_SEC, () =>
-      parts.workers.sittings.isIdle && !this.worker.hasClients ? 1 : COMPARE_STEADY_PER_SEC / COMPARE_IDLE_PER_SEC,
+      parts.workers.maintenance.isIdle && !this.worker.hasClients ? 1 : COMPARE_STEADY_PER_SEC / COMPARE_IDLE_PER_SEC,
     );
     this.#bytes = new RateLimit(this.worker, COMPARE_BYTES_PER_SEC, () => 1); // repairs do not yield to clients
     this.findings = new Findings(runtime.log, parts.alarms);
@@ -203,11 +203,11 @@ export class AntiEntropy {
     return !this.worker.isStopped;
   }
 
-  /** Whether the store is idle, and the work of the last sitting is done. */
+  /** Whether the store is idle, and the work of the last maintenance run is done. */
   #mayRest(): boolean {
-    const { number, isIdle } = this.#parts.workers.sittings;
-    if (number !== this.#sitting.number) this.#sitting = { number, doneAt: this.findings.compared + COMPARE_SITTING_NAMES };
-    return isIdle && this.findings.compared >= this.#sitting.doneAt;
+    const { number, isIdle } = this.#parts.workers.maintenance;
+    if (number !== this.#maintenance.number) this.#maintenance = { number, doneAt: this.findings.compared + COMPARE_DAILY_NAMES };
+    return isIdle && this.findings.compared >= this.#maintenance.doneAt;
   }
 
   /** Runs the quick comparisons that are due. */
@@ -259,8 +259,8 @@ export class AntiEntropy {
   async #round(): Promise<void> {
     if (this.#mayRest()) return await this.#compareUrgent();
     if (this.#current === undefined) this.#wasInterrupted = false;
-    this.#current ??= { sitting: this.#sitting.number, peers: new Set() };
-    const { sitting, peers } = this.#current;
+    this.#current ??= { day: this.#maintenance.number, peers: new Set() };
+    const { day, peers } = this.#current;
     for (const peer of this.#peers()) {
       if (peers.has(peer)) continue;
       if (!(await this.#attempt(peer, () => this.with(peer)))) this.#wasInterrupted = true;
@@ -270,7 +270,7 @@ export class AntiEntropy {
     this.#current = undefined;
     if (this.#wasInterrupted) return;
     this.findings.roundEnded();
-    if (sitting === this.#sitting.number) this.#sitting.doneAt = 0;
+    if (day === this.#maintenance.number) this.#maintenance.doneAt = 0;
   }
 
   /** The peers that share a partition with this node. */

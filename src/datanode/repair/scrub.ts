@@ -11,7 +11,8 @@
  * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.
  *
- * On an idle store, the scrub quickly reads what is due before the next sitting (sittings.ts), and then lets the disk sleep.
+ * On an idle store, the scrub quickly reads what is due before the next maintenance run (daily-maintenance.ts), and then lets the
+ * disk sleep.
  */
 
 import { messageOf } from "../../core/base/errors.ts";
@@ -165,12 +166,12 @@ export class Scrub {
     else if (state.finishedAtMs === 0 && !this.#mayRest(state)) this.#run();
   }
 
-  /** Whether the store is idle, and the pass is already where its steady rate would take it by the next sitting. */
+  /** Whether the store is idle, and the pass is already where its steady rate would take it by the next maintenance run. */
   #mayRest({ forced, startedAtMs, bytes }: ScrubState): boolean {
     const { periodMs, workers } = this.#parts;
-    const spanMs = workers.sittings.nextAtMs - startedAtMs;
+    const spanMs = workers.maintenance.nextAtMs - startedAtMs;
     // The size of a pass is only an estimate, so a pass never rests beyond the time by which it should have ended.
-    if (forced || !workers.sittings.isIdle || spanMs <= 0 || spanMs >= periodMs * SCRUB_AIM_SHARE) return false;
+    if (forced || !workers.maintenance.isIdle || spanMs <= 0 || spanMs >= periodMs * SCRUB_AIM_SHARE) return false;
     return bytes >= (this.#neededBytesPerSec * spanMs) / 1000;
   }
 
@@ -268,7 +269,7 @@ export class Scrub {
 
   #bytesPerSec({ forced }: ScrubState): number {
     if (forced) return this.#worker.hasClients ? SCRUB_RATE_MAX_BYTES : SCRUB_FORCED_RATE_BYTES;
-    if (this.#parts.workers.sittings.isIdle && !this.#worker.hasClients) return SCRUB_IDLE_RATE_BYTES;
+    if (this.#parts.workers.maintenance.isIdle && !this.#worker.hasClients) return SCRUB_IDLE_RATE_BYTES;
     return Math.min(SCRUB_RATE_MAX_BYTES, this.#neededBytesPerSec);
   }
 

@@ -76,7 +76,7 @@ export class ShardCollector {
   }
 
   get #nextScanMs(): number {
-    return this.#parts.workers.sittings.isAwake ? Math.min(this.#dueMs, this.#routineMs) : this.#dueMs;
+    return this.#parts.workers.maintenance.isAwake ? Math.min(this.#dueMs, this.#routineMs) : this.#dueMs;
   }
 
   /** Queues shards that a replica has reported as unneeded. They are deleted only if all replicas agree. */

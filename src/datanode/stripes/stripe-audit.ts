@@ -2,7 +2,7 @@
  * Checks that the holders really have the shards that this replica's stripes name. A holder that lacks its shard is removed from
  * the stripe's record, and the stripe keeper then rebuilds the shard. Holders and readers report missing shards, but a holder
  * cannot notice a shard that was lost together with its index row. So all stripes are also audited after a start, when a DataNode
- * returns, with `qdfs scrub`, and every hour unless the disk may sleep (sittings.ts).
+ * returns, with `qdfs scrub`, and every hour unless the disk may sleep (daily-maintenance.ts).
  */
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
@@ -81,7 +81,7 @@ export class StripeAudit {
     }
     if (this.#after === undefined) {
       const nowMs = runtime.clock.monotonicMs();
-      if (nowMs < this.#dueMs && (nowMs < this.#routineMs || !workers.sittings.isAwake)) return false;
+      if (nowMs < this.#dueMs && (nowMs < this.#routineMs || !workers.maintenance.isAwake)) return false;
       this.#dueMs = Number.POSITIVE_INFINITY;
       this.#routineMs = nowMs + this.#parts.stripeTiming.auditIntervalMs;
       if (store.stripesAfter("", 1).length === 0) return false;

@@ -148,7 +148,7 @@ class RuleGuard implements WriteGuard {
       return change;
     }
     const lock = defaultRetention(binding.objectLock, await this.#client.freshTimeMs());
-    return making(path, change, { ...version, headers: { ...version.headers, ...lock } });
+    return withNewVersion(path, change, { ...version, headers: { ...version.headers, ...lock } });
   }
 
   /** The size and attributes of the version that a change stores. Undefined if it stores no content. */
@@ -226,7 +226,7 @@ function isFreeMove({ bucket, settings }: Check, from: Path): boolean {
 }
 
 /** Gives the new version these attributes in the change itself, so that it is never unlocked. A restore becomes a copy. */
-function making(path: Path, { restore, ...change }: Mutation["change"], version: Version): Mutation["change"] {
+function withNewVersion(path: Path, { restore, ...change }: Mutation["change"], version: Version): Mutation["change"] {
   if (change.put) return { ...change, put: { ...change.put, version } };
   const copy = restore ? { ...restore, from: path, random: version.operation.random } : change.copy;
   return { ...change, copy: copy && { ...copy, facts: { ...version, extents: [], claim: null } } };

@@ -4,7 +4,7 @@ import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { LastSeenFile } from "../../core/supernode-ports.ts";
 import type { LastSeen } from "../../core/wire/messages.ts";
-import { sittingAt } from "../../core/workers/sittings.ts";
+import { maintenanceDayAt } from "../../core/workers/daily-maintenance.ts";
 
 const SAVE_MS = 60_000;
 
@@ -52,7 +52,7 @@ export class LastSeenAccounts {
     const later = accounts.filter(({ keyId, atMs }) => atMs > (this.#atMs.get(keyId) ?? 0) && this.#gate.knows(keyId));
     if (later.length === 0) return;
     // The servers use their own accounts all the time. Only the first use of a day is saved soon, so that an idle disk can sleep.
-    const isFirstOfDay = later.some(({ keyId, atMs }) => sittingAt(atMs) > sittingAt(this.#atMs.get(keyId) ?? -1));
+    const isFirstOfDay = later.some(({ keyId, atMs }) => maintenanceDayAt(atMs) > maintenanceDayAt(this.#atMs.get(keyId) ?? -1));
     for (const { keyId, atMs } of later) this.#atMs.set(keyId, atMs);
     this.#revision += 1;
     if (isFirstOfDay || this.#savedRevision === undefined)

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { ChunkOrder } from "../../../src/adapters/storage/datanode/chunk-order.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
-import { DiskPace } from "../../../src/adapters/storage/files/disk-pace.ts";
-import { FlushRounds } from "../../../src/adapters/storage/files/flush-rounds.ts";
+import { DiskLatency } from "../../../src/adapters/storage/files/disk-latency.ts";
+import { GroupFlush } from "../../../src/adapters/storage/files/group-flush.ts";
 import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { chunkId } from "../../../src/core/wire/extents.ts";
@@ -17,7 +17,7 @@ const temporary = temporaryDirs();
 /** When the flushes of files that arrive at these times begin. */
 function flushesOf(flushMs: number, arrivalsMs: readonly number[]): number[] {
   const runtime = new FakeRuntime();
-  const rounds = new FlushRounds(runtime, () => flushMs / 2);
+  const rounds = new GroupFlush(runtime, () => flushMs / 2);
   const beganMs: number[] = [];
   const flush = (): Promise<void> => {
     beganMs.push(runtime.clock.monotonicMs());
@@ -101,9 +101,9 @@ test("chunks stop taking turns while the CPUs are overloaded, but not for a shor
 });
 
 test("a small commit is flushed on the main thread only while the disk is fast", async () => {
-  const { observe } = DiskPace.prototype;
+  const { observe } = DiskLatency.prototype;
   let flushMs = 10;
-  using _ = spyOn(DiskPace.prototype, "observe").mockImplementation(function (this: DiskPace) {
+  using _ = spyOn(DiskLatency.prototype, "observe").mockImplementation(function (this: DiskLatency) {
     observe.call(this, flushMs);
   });
   const store = SqliteNodeStore.open(join(temporary(), "node.db"), "disk");

@@ -1,11 +1,11 @@
-/** Between its daily sittings, an idle cluster leaves its disks alone. */
+/** Outside its daily maintenance, an idle cluster leaves its disks alone. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
-import { AWAKE_MS, Sittings } from "../../../src/core/workers/sittings.ts";
+import { AWAKE_MS, DailyMaintenance } from "../../../src/core/workers/daily-maintenance.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { BucketSettings } from "../../../src/datanode/coordinator/bucket-settings.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
@@ -22,17 +22,17 @@ const HOUR_MS = 60 * MINUTE_MS;
 test("a use or a new day wakes the disk for long enough that every collector begins a round", () => {
   expect(AWAKE_MS).toBeGreaterThan(ROUND_INTERVAL_MS_MAX);
   const runtime = new FakeRuntime();
-  const sittings = new Sittings(runtime.clock);
+  const maintenance = new DailyMaintenance(runtime.clock);
   const after = (spanMs: number, usage: string): string => {
     runtime.advance(spanMs);
-    sittings.observe(usage);
-    return `${sittings.isIdle ? "idle" : "used"} ${sittings.isAwake ? "awake" : "asleep"}`;
+    maintenance.observe(usage);
+    return `${maintenance.isIdle ? "idle" : "used"} ${maintenance.isAwake ? "awake" : "asleep"}`;
   };
   expect([after(0, "a"), after(AWAKE_MS, "a"), after(1, "b")]).toEqual(["used awake", "idle asleep", "used awake"]);
-  expect(after(sittings.nextAtMs - runtime.clock.wallMs() - 1, "b")).toBe("idle asleep");
+  expect(after(maintenance.nextAtMs - runtime.clock.wallMs() - 1, "b")).toBe("idle asleep");
   const beforeMs = runtime.clock.monotonicMs();
   expect([after(1, "b"), after(AWAKE_MS, "b")]).toEqual(["idle awake", "idle asleep"]);
-  expect([sittings.allowsRoundAfter(beforeMs), sittings.allowsRoundAfter(beforeMs + 2)]).toEqual([true, false]);
+  expect([maintenance.allowsRoundAfter(beforeMs), maintenance.allowsRoundAfter(beforeMs + 2)]).toEqual([true, false]);
 });
 
 test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its period (expected size × %d)", (reportedShare) => {
@@ -65,7 +65,7 @@ test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its pe
   } as never);
   const run = (spanMs: number): void => {
     for (let passedMs = 0; passedMs < spanMs; passedMs += 10 * MINUTE_MS) {
-      workers.sittings.observe("");
+      workers.maintenance.observe("");
       scrub.tick();
       runtime.advance(10 * MINUTE_MS);
     }
@@ -112,35 +112,38 @@ function accessesWithin({ members, runtime }: MemoryCluster, spanMs: number): re
   return called;
 }
 
-test.if(LONG)("an idle cluster uses no disk until its sitting, which finds a loss; a missed write does not wait", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, 1, "comparing");
-  const { runtime } = cluster;
-  const client = await cluster.client();
-  await cluster.until(client.put("/small", new Uint8Array(10)));
-  await cluster.until(client.put("/large", new Uint8Array(10_000).fill(1)));
-  runtime.advance(AWAKE_MS + MINUTE_MS);
-  const { store } = cluster.disk(2);
-  store.rows.loseAccepted("/small");
-  const untilSittingMs = DAY_MS - (runtime.clock.wallMs() % DAY_MS);
-  expect(untilSittingMs).toBeGreaterThan(HOUR_MS + MINUTE_MS);
-  expect(accessesWithin(cluster, untilSittingMs - MINUTE_MS)).toEqual([]);
+test.if(LONG)(
+  "an idle cluster uses no disk until its daily maintenance, which finds a loss; a missed write does not wait",
+  async () => {
+    await warmUpChecksums(8);
+    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, 1, "comparing");
+    const { runtime } = cluster;
+    const client = await cluster.client();
+    await cluster.until(client.put("/small", new Uint8Array(10)));
+    await cluster.until(client.put("/large", new Uint8Array(10_000).fill(1)));
+    runtime.advance(AWAKE_MS + MINUTE_MS);
+    const { store } = cluster.disk(2);
+    store.rows.loseAccepted("/small");
+    const untilMaintenanceMs = DAY_MS - (runtime.clock.wallMs() % DAY_MS);
+    expect(untilMaintenanceMs).toBeGreaterThan(HOUR_MS + MINUTE_MS);
+    expect(accessesWithin(cluster, untilMaintenanceMs - MINUTE_MS)).toEqual([]);
 
-  expect(accessesWithin(cluster, 3 * MINUTE_MS)).toContain("commit");
-  expect(cluster.member(2).node.repairs.antiEntropy.findings.lost).toBe(1);
-  runtime.advance(AWAKE_MS + MINUTE_MS);
-  expect(accessesWithin(cluster, ROUND_INTERVAL_MS_MAX)).toEqual([]);
+    expect(accessesWithin(cluster, 3 * MINUTE_MS)).toContain("commit");
+    expect(cluster.member(2).node.repairs.antiEntropy.findings.lost).toBe(1);
+    runtime.advance(AWAKE_MS + MINUTE_MS);
+    expect(accessesWithin(cluster, ROUND_INTERVAL_MS_MAX)).toEqual([]);
 
-  const others = ["client", "dn-1:1", "dn-3:1"];
-  for (const other of others) cluster.network.setCut("dn-2:1", other, true);
-  await cluster.until(client.put("/missed", new Uint8Array(10_000).fill(2)));
-  runtime.advance(10_000);
-  for (const other of others) cluster.network.setCut("dn-2:1", other, false);
-  runtime.advance(MINUTE_MS);
-  expect(store.register("/missed")).toBeDefined();
-  expect(store.chunksAfter("", 100)).toHaveLength(6);
-  expect(cluster.fatal).toEqual([]);
-});
+    const others = ["client", "dn-1:1", "dn-3:1"];
+    for (const other of others) cluster.network.setCut("dn-2:1", other, true);
+    await cluster.until(client.put("/missed", new Uint8Array(10_000).fill(2)));
+    runtime.advance(10_000);
+    for (const other of others) cluster.network.setCut("dn-2:1", other, false);
+    runtime.advance(MINUTE_MS);
+    expect(store.register("/missed")).toBeDefined();
+    expect(store.chunksAfter("", 100)).toHaveLength(6);
+    expect(cluster.fatal).toEqual([]);
+  },
+);
 
 /** A cluster with two versions of /bucket/file. `round` lets its lifecycle collectors take a turn, and counts the versions. */
 async function sleepingBucket(keepMs: number) {
@@ -153,7 +156,7 @@ async function sleepingBucket(keepMs: number) {
   await cluster.until(buckets.create("bucket", "", false, { keep: { forMs: keepMs, isOwn: true } }));
   for (const byte of [1, 2]) await cluster.until(client.put("/bucket/file", Uint8Array.of(byte)));
   const round = async (state: "awake" | "asleep"): Promise<number> => {
-    using _ = spyOn(Sittings.prototype, "allowsRoundAfter").mockReturnValue(state === "awake");
+    using _ = spyOn(DailyMaintenance.prototype, "allowsRoundAfter").mockReturnValue(state === "awake");
     cluster.runtime.advance(5_000);
     for (const workers of allWorkers) workers.wake("lifecycle");
     cluster.runtime.advance(1_000);
@@ -162,14 +165,14 @@ async function sleepingBucket(keepMs: number) {
   return { cluster, round };
 }
 
-test("a version that --keep holds for an hour does not wait for a sitting", async () => {
+test("a version that --keep holds for an hour does not wait for the daily maintenance", async () => {
   const { cluster, round } = await sleepingBucket(HOUR_MS);
   expect(await round("awake")).toBe(2);
   cluster.skewAllClocks(2 * HOUR_MS);
   expect(await round("asleep")).toBe(1);
 });
 
-test("a bucket whose settings were late in a sitting, as when a disk spins up, does not wait for the next one", async () => {
+test("a bucket whose settings were late in the daily maintenance, as when a disk spins up, does not wait for the next one", async () => {
   const { cluster, round } = await sleepingBucket(DAY_MS);
   expect(await round("awake")).toBe(2);
   cluster.skewAllClocks(2 * DAY_MS);
@@ -186,7 +189,7 @@ test("new settings of a bucket also wake the DataNodes that do not store them", 
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 });
   const client = await cluster.client();
   cluster.runtime.advance(10_000);
-  using observing = spyOn(Sittings.prototype, "observe");
+  using observing = spyOn(DailyMaintenance.prototype, "observe");
   cluster.runtime.advance(1_000);
   await cluster.until(client.put(bucketName("/bucket"), Buffer.from("{}")));
   cluster.runtime.advance(2 * MINUTE_MS + 5_000);

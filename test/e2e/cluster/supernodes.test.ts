@@ -16,7 +16,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -199,7 +199,7 @@ test.if(LONG).each([
   ["an open", []],
   ["a secure", ["--secure"]],
 ])("%s cluster of the release before grows to three SuperNodes, and its clients go on", async (_, superFlags) => {
-  const old = releaseOf(SECOND_RELEASE.commit);
+  const old = releaseOf(RELEASE_0_1_0.commit);
   await using cluster = await startCluster({ binary: old, superFlags }); // the commands stay old
   await using members = new Members(cluster);
   const { grpc, recoveryKey } = cluster.supernode.ready;

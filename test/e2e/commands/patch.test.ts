@@ -10,7 +10,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { bytesOf, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
@@ -55,7 +55,7 @@ afterAll(async () => {
 });
 
 test.if(LONG)("today's command and that of the last release read it whole and in a range", async () => {
-  for (const binary of [cluster.binary, releaseOf(SECOND_RELEASE.commit)]) {
+  for (const binary of [cluster.binary, releaseOf(RELEASE_0_1_0.commit)]) {
     using dir = scratch();
     const run = (...args) => runCommand(binary, args, { env: cluster.env });
     expect((await run("get", PATH, join(dir.path, "image"))).exit).toBe(Exit.DONE);

@@ -8,7 +8,7 @@ import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -107,7 +107,7 @@ test.if(WITH_MACHINES)("three machines that start at once apply the file once", 
 
 test.if(LONG)("a store without strict buckets goes back to 0.5.0, and the next upgrade undoes nothing", async () => {
   using dir = scratch();
-  const old = releaseOf(SIXTH_RELEASE.commit);
+  const old = releaseOf(RELEASE_0_5_0.commit);
   const start = (binary: string, settings: string) =>
     launch(join(dir.path, "data"), [], binary, { ...SECRETS, QDFS_PROVISION_TEXT: file(settings) });
   {

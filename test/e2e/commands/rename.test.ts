@@ -7,7 +7,7 @@ import { moveOf } from "../../../src/core/wire/rename-record.ts";
 import { restoreStepsAfterEach, stopAfter, WATCHED } from "../../datanode/rename-faults.ts";
 import { builtBinary, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -31,7 +31,7 @@ test.if(LONG)("of two `qdfs mv` of one file, one wins; `qdfs stat` shows the own
 });
 
 test.if(LONG)("files are moved beside old servers, and old clients can use a claimed file", async () => {
-  await using cluster = await startCluster({ binary: releaseOf(SECOND_RELEASE.commit) }); // the commands stay old
+  await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_1_0.commit) }); // the commands stay old
   const client = await connect({ addresses: [cluster.address], cacheDir: null });
   try {
     await putText(cluster, "/0", "text");
@@ -61,7 +61,7 @@ test.if(LONG)("files are moved beside old servers, and old clients can use a cla
 });
 
 test.if(LONG)("a move stays out of the trash, and its record survives a rollback to 0.4.0", async () => {
-  const old = releaseOf(FIFTH_RELEASE.commit);
+  const old = releaseOf(RELEASE_0_4_0.commit);
   await using cluster = await startCluster();
   const runServers = async (binary: string) => {
     for (const server of [cluster.supernode, ...cluster.nodes]) {

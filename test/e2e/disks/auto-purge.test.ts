@@ -7,7 +7,7 @@ import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
@@ -27,7 +27,7 @@ test.if(LONG)("a new server stores the setting without raising the store level, 
   const [on, off] = [true, false].map((autoPurge) => ({ autoPurge, saysSo: false }));
   expect(await started()).toEqual({ autoPurge: true, saysSo: true });
   expect(await started()).toEqual(on);
-  expect(await started([], releaseOf(FOURTH_RELEASE.commit))).toEqual(off);
+  expect(await started([], releaseOf(RELEASE_0_3_0.commit))).toEqual(off);
   expect(await started()).toEqual(off);
   expect(await started(["--auto-purge", "on"])).toEqual(on);
   expect(await started(OFF.split(" "))).toEqual(off);
@@ -46,7 +46,7 @@ test.if(LONG)("an older cluster fills up as before, and the flag that the doctor
         await Bun.sleep(100);
       }
     };
-    await (await startServer(directory, [], releaseOf(FOURTH_RELEASE.commit)))[Symbol.asyncDispose]();
+    await (await startServer(directory, [], releaseOf(RELEASE_0_3_0.commit)))[Symbol.asyncDispose]();
     {
       await using server = await startServer(directory);
       expect(await findingOf(server, "auto-purge-off")).toBeUndefined();
@@ -64,7 +64,7 @@ test.if(LONG)("an older cluster fills up as before, and the flag that the doctor
       await using server = await startServer(directory);
       expect(await server.text("status")).toMatch(/reach back only .* instead of 7 d/);
     }
-    await using old = await startServer(directory, [], releaseOf(FOURTH_RELEASE.commit));
+    await using old = await startServer(directory, [], releaseOf(RELEASE_0_3_0.commit));
     expect(await (await old.s3.getObject({ Bucket, Key: "kept" })).Body.transformToString()).toBe("text");
   }),
 );

@@ -7,7 +7,7 @@ import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel
 import { MIB } from "../../../src/core/limits.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
@@ -24,7 +24,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
     const compact = () => Bun.spawn([builtBinary(), "compact", directory, ...flags], { stderr: "pipe" });
     const Body = randomBytes(60_000);
     const keys = Array.from({ length: 600 }, (_, at) => `${at}`);
-    const old = releaseOf(FIFTH_RELEASE.commit);
+    const old = releaseOf(RELEASE_0_4_0.commit);
     {
       await using server = await startServer(directory, flags, old);
       await forEachConcurrently(keys, 8, (Key) => server.s3.putObject({ Bucket, Key, Body }));

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_3_0, RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -91,7 +91,7 @@ test.if(WITH_MACHINES && compiler !== null)(
     const clock = new WrongClock(files.path);
     await using network = await TestNetwork.create(3);
     const [node1, node2, node3] = network.machines;
-    for (const machine of [node1, node2]) machine.binary = releaseOf(FOURTH_RELEASE.commit);
+    for (const machine of [node1, node2]) machine.binary = releaseOf(RELEASE_0_3_0.commit);
     Object.assign(node3.variables, clock.env);
     await network.startAll(network.list(3));
     await untilSettled(node3, 3);
@@ -182,7 +182,7 @@ test.if(WITH_MACHINES && compiler !== null)(
     const clock = new WrongClock(files.path);
     await using network = await TestNetwork.create(1);
     const [machine] = network.machines;
-    const [current, old] = [machine.binary, releaseOf(FIFTH_RELEASE.commit)];
+    const [current, old] = [machine.binary, releaseOf(RELEASE_0_4_0.commit)];
     machine.binary = old;
     clock.set(-62 * 3_600);
     await startAlone(network, clock);

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { PATIENCE_MS, until } from "../../support/harness.ts";
-import { FOURTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -216,7 +216,7 @@ test.if(WITH_MACHINES)("machines move to new addresses and names, without the cl
 
   // None of this keeps the cluster from going back to the previous release.
   await Promise.all(network.machines.map((machine) => machine.stop()));
-  for (const machine of network.machines) machine.binary = releaseOf(FOURTH_RELEASE.commit);
+  for (const machine of network.machines) machine.binary = releaseOf(RELEASE_0_3_0.commit);
   await network.startAll(listOf(addresses()));
   await untilSettled(node1, 3);
   await objects.compare(node1);

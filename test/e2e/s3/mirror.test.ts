@@ -22,7 +22,7 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
 import { builtBinary, fails, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FOURTH_RELEASE, releaseOf, THIRD_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_2_0, RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 
@@ -71,7 +71,7 @@ async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
 
 const SOURCES = {
   qdfs: (stack) => qdfsSource(stack),
-  "the last release": (stack) => qdfsSource(stack, releaseOf(THIRD_RELEASE.commit)),
+  "the last release": (stack) => qdfsSource(stack, releaseOf(RELEASE_0_2_0.commit)),
   MinIO: async (stack) => {
     const minio = stack.use(await startMinio(stack.use(scratch()).path));
     return { endpoint: minio.endpoint, writer: minio, reader: minio, restart: async () => {} };
@@ -237,7 +237,7 @@ test.if(LONG)(
     await s3.send(new CreateBucketCommand({ Bucket: "photos" }));
     for (const [key, text] of Object.entries(good)) await put(key, text);
     const superFlags = ["--keep-versions", "0", "--tombstone-grace", "1s"];
-    const copy = stack.use(await startCluster({ ...ONE_NODE, superFlags, binary: releaseOf(FOURTH_RELEASE.commit) }));
+    const copy = stack.use(await startCluster({ ...ONE_NODE, superFlags, binary: releaseOf(RELEASE_0_3_0.commit) }));
     const env = { ...copy.env, ...keysOf(source.reader) };
     const run = (...args: string[]) => runCommand(builtBinary(), args, { env });
     const mirror = ["mirror", `${source.endpoint}/photos`, "--max-delete", "100", "-q"];

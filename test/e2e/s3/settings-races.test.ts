@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { KEY, start } from "./gateway-port.ts";
 
@@ -73,12 +73,12 @@ describe.if(LONG && process.platform === "linux")("a change that was answered ap
     using dir = scratch();
     await using server = await start(dir.path, SERVER);
     const env = { HOME: dir.path, QDFS_SUPERNODE: server.supernode };
-    await using old = await S3Gateway.start({ binary: releaseOf(FIFTH_RELEASE.commit), env });
+    await using old = await S3Gateway.start({ binary: releaseOf(RELEASE_0_4_0.commit), env });
     await race(server.send, senderOf(old.as(KEY)), 2);
   });
 
   test("with a DataNode of an old release", async () => {
-    await using cluster = await startCluster({ binary: releaseOf(FIFTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+    await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_4_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
     await using gateway = await S3Gateway.start({ binary: builtBinary(), env: cluster.env });
     await race(senderOf(gateway), senderOf(gateway), 1);
   });

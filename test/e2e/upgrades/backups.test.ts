@@ -6,19 +6,19 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_6_0, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_5_0, RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");
-const RELEASES = { "0.5.0": SIXTH_RELEASE, "0.6.0": RELEASE_0_6_0 };
+const RELEASES = { "0.5.0": RELEASE_0_5_0, "0.6.0": RELEASE_0_6_0 };
 
 const binaryOf = (version) => (version === "this version" ? builtBinary() : releaseOf(RELEASES[version].commit));
 
 test.if(LONG)("the period, exemptions and pins outlast a run of 0.5.0, which is not mistaken for a rollback", async () => {
-  const old = releaseOf(SIXTH_RELEASE.commit);
+  const old = releaseOf(RELEASE_0_5_0.commit);
   using dir = scratch();
   await using store = await startCluster({ ...ONE, binary: old });
   const env = { ...store.env, QDFS_BACKUP_CRON: "0 3 * * *" };

@@ -6,7 +6,7 @@ import { statusOf } from "../../host/minio/requests.ts";
 import { policyOf, statement } from "../../host/minio/writer.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -33,7 +33,7 @@ test.if(LONG)(
     };
     const add = (name: string, policy: string): string[] => ["user", "add", name, "--policy", policy];
     expect(await statusesWith(builtBinary(), ["user", "policy", "claims", file], add("anna", "claims"))).toEqual([200, 403]);
-    expect(await statusesWith(releaseOf(FIFTH_RELEASE.commit), add("bert", "readwrite"), ["user", "ls"])).toEqual([
+    expect(await statusesWith(releaseOf(RELEASE_0_4_0.commit), add("bert", "readwrite"), ["user", "ls"])).toEqual([
       403, 403, 200, 200,
     ]);
     expect(await statusesWith(builtBinary())).toEqual([200, 403, 200, 200]);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { S3 } from "@aws-sdk/client-s3";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 function temporary() {
@@ -33,7 +33,7 @@ test.if(LONG)(
       await server.s3.completeMultipartUpload(await begin(server.s3, "done"));
       open = await begin(server.s3, "open");
     }
-    await using server = await startServer(directory.path, [], releaseOf(FIFTH_RELEASE.commit));
+    await using server = await startServer(directory.path, [], releaseOf(RELEASE_0_4_0.commit));
     await server.s3.deleteObject({ Bucket, Key: "source" });
     expect(await server.json("purge", `/${Bucket}/source`)).toMatchObject({ freedBytes: 4 * MIB });
     await server.s3.completeMultipartUpload(open);
@@ -58,7 +58,7 @@ test.if(LONG)(
       listed = await versions(server.s3);
     }
     {
-      await using server = await startServer(directory.path, [], releaseOf(FIFTH_RELEASE.commit));
+      await using server = await startServer(directory.path, [], releaseOf(RELEASE_0_4_0.commit));
       expect(await versions(server.s3)).toEqual(listed);
       await server.s3.deleteObject({ Bucket, Key: "a", VersionId: listed?.[0]?.VersionId });
       for (const Key of ["a", "b", "d"]) await server.s3.putObject({ Bucket, Key, Body: "second" });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 test.if(LONG)(
@@ -22,7 +22,7 @@ test.if(LONG)(
       await overwrite(server);
     }
     {
-      await using server = await startServer(directory, [], releaseOf(FIFTH_RELEASE.commit));
+      await using server = await startServer(directory, [], releaseOf(RELEASE_0_4_0.commit));
       await overwrite(server);
       await server.s3.putBucketTagging({ Bucket, Tagging: { TagSet: [{ Key, Value: "settings are rewritten" }] } });
       expect(await server.text("purge", "/")).toContain(`--keep: /${Bucket}`);

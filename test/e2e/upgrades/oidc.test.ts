@@ -8,7 +8,7 @@ import { TestProvider } from "../../frontends/iam/oidc/test-provider.ts";
 import { assume, tryKey } from "../../frontends/iam/oidc/web-identity.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
@@ -41,7 +41,7 @@ async function providerWithTls(dir: string): Promise<TestProvider> {
 }
 
 test.if(LONG)("all processes of a port accept sessions until they are revoked, and a rollback loses neither", async () => {
-  const [root, certs, old] = [newDir(), newDir(), releaseOf(FIFTH_RELEASE.commit)];
+  const [root, certs, old] = [newDir(), newDir(), releaseOf(RELEASE_0_4_0.commit)];
   using remote = await providerWithTls(certs);
   const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL: remote.configUrl, MINIO_IDENTITY_OPENID_CLIENT_ID: "qdfs" };
   const results = (endpoint, keys) => Promise.all(keys.map((key) => tryKey(endpoint, key)));
@@ -82,7 +82,7 @@ test.if(LONG)("a new gateway signs people in while the servers are still those o
   using remote = await providerWithTls(dir);
   const file = join(dir, "oidc.toml");
   writeFileSync(file, `[sso]\nissuer = "${remote.issuer}"\nclient-id = "qdfs"\npolicy-claim = "policy"`);
-  await using server = await start(newDir(), [], releaseOf(FIFTH_RELEASE.commit));
+  await using server = await start(newDir(), [], releaseOf(RELEASE_0_4_0.commit));
   using gateway = await server.addGateway(builtBinary(), { QDFS_OIDC: file, NODE_EXTRA_CA_CERTS: join(dir, "CAs/cert") });
   const session = await assume(gateway.endpoint, remote.token());
   expect(session.outcome).toBe("sso=alice-id");
@@ -97,7 +97,7 @@ test.if(LONG)("a new gateway signs people in while the servers are still those o
 
 test.if(LONG)("the record of sign-ins disturbs no server of release 0.5.0, and outlasts a rollback to it", async () => {
   using remote = new TestProvider();
-  const [root, file, old] = [newDir(), join(newDir(), "oidc.toml"), releaseOf(SIXTH_RELEASE.commit)];
+  const [root, file, old] = [newDir(), join(newDir(), "oidc.toml"), releaseOf(RELEASE_0_5_0.commit)];
   writeFileSync(file, `[sso]\nissuer = "${remote.issuer}"\nclient-id = "qdfs"\npolicy-claim = "policy"`);
   const signIn = ({ endpoint }, name) => assume(endpoint, remote.token({ sub: `${name}-id`, preferred_username: name }));
   const names = async (server) => {
@@ -120,7 +120,7 @@ test.if(LONG)("the record of sign-ins disturbs no server of release 0.5.0, and o
 });
 
 test.if(LONG)("no upgrade, rollback, import or mix of gateways with release 0.5.0 widens a right by nested claims", async () => {
-  const [root, dir, old, current] = [newDir(), newDir(), releaseOf(SIXTH_RELEASE.commit), builtBinary()];
+  const [root, dir, old, current] = [newDir(), newDir(), releaseOf(RELEASE_0_5_0.commit), builtBinary()];
   using remote = new TestProvider();
   const [oidc, exported] = [join(dir, "oidc.toml"), join(dir, "users.json")];
   const grants = 'grants = [{ claim = "groups", value = "contractors", policy = "deny" }]';

@@ -4,13 +4,13 @@ import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, PATIENCE_MS, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FOURTH_RELEASE, releaseOf, SECOND_RELEASE, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, RELEASE_0_3_0, RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
 test.if(LONG)(
   "an old gateway serves nothing of a bucket with a Deny, and an old command that turns public off ends anonymous reads",
   async () => {
-    const binary = releaseOf(SECOND_RELEASE.commit);
+    const binary = releaseOf(RELEASE_0_1_0.commit);
     await using cluster = await startCluster();
     await using gateway = await S3Gateway.start(cluster);
     await using old = await S3Gateway.start({ binary, env: cluster.env });
@@ -40,7 +40,7 @@ test.if(LONG)(
 test.if(LONG)(
   "an old gateway refuses writes after a crashed deletion, until a new gateway writes or an old command deletes it",
   async () => {
-    await using cluster = await startCluster({ binary: releaseOf(SIXTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+    await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_5_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
     const env = { ...process.env, ...cluster.env };
     await using old = await S3Gateway.start(cluster);
     await using gateway = await S3Gateway.start({ binary: builtBinary(), env: cluster.env });
@@ -68,7 +68,7 @@ test.if(LONG)(
 test.if(LONG)(
   "a new quota counts deleted objects on old servers, and old programs keep working with it",
   async () => {
-    await using cluster = await startCluster({ binary: releaseOf(FOURTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+    await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_3_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
     const { env } = cluster;
     const today = async (...words: string[]) =>
       JSON.parse(String((await runCommand(builtBinary(), [...words, "--json"], { env })).stdout));

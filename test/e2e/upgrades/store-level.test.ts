@@ -11,7 +11,7 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import { builtBinary, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SECOND_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -53,7 +53,7 @@ test.if(LONG).each([
   ["an open", []],
   ["a secure", ["--secure"]],
 ])("in %s cluster, servers can go back until the level rises, and old clients work after it", async (_, superFlags) => {
-  const old = releaseOf(SECOND_RELEASE.commit);
+  const old = releaseOf(RELEASE_0_1_0.commit);
   await using cluster = await startCluster({ binary: old, superFlags }); // the commands stay old
   await putText(cluster, "/a", "before");
   await cluster.ok(["repair"]);

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
 const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };
@@ -17,7 +17,7 @@ async function retain(gateway: S3Gateway, days: number): Promise<void> {
 test.if(LONG)(
   "0.5.0 keeps and restores a binding retention, and its servers rule out --strict",
   async () => {
-    const binary = releaseOf(SIXTH_RELEASE.commit);
+    const binary = releaseOf(RELEASE_0_5_0.commit);
     using dir = scratch();
     await using cluster = await startCluster({ binary, ...ONE_NODE });
     const today = (words: string[], env = cluster.env) => runCommand(builtBinary(), words, { env });

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../../host/minio/writer.ts";
 import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
-import { FIFTH_RELEASE, FOURTH_RELEASE, RELEASE_0_6_0, releaseOf, SIXTH_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_3_0, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -27,9 +27,9 @@ async function storeLevel(machine: TestMachine): Promise<number> {
 }
 
 test.if(WITH_MACHINES).each([
-  { commit: FOURTH_RELEASE.commit, mirrorLevel: 2 },
-  { commit: FIFTH_RELEASE.commit, mirrorLevel: 3 },
-  { commit: SIXTH_RELEASE.commit, mirrorLevel: 3 },
+  { commit: RELEASE_0_3_0.commit, mirrorLevel: 2 },
+  { commit: RELEASE_0_4_0.commit, mirrorLevel: 3 },
+  { commit: RELEASE_0_5_0.commit, mirrorLevel: 3 },
   { commit: RELEASE_0_6_0.commit, mirrorLevel: 3 },
 ])(
   "a moved volume, users, a list of machines and a mirror of $commit are upgraded, and can go back",

@@ -16,16 +16,16 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
 import { builtBinary, bytesOf, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIRST_RELEASE, releaseOf, SECOND_RELEASE, THIRD_RELEASE } from "../../support/old-release.ts";
+import { RELEASE_0_1_0, RELEASE_0_1_0_FORMAT_1, RELEASE_0_2_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const STARTS = [
-  { ...FIRST_RELEASE, kind: "an open", flags: [], hasS3: false },
-  { ...SECOND_RELEASE, kind: "an open", flags: [], hasS3: true },
-  { ...SECOND_RELEASE, kind: "a secure", flags: ["--secure"], hasS3: true },
+  { ...RELEASE_0_1_0_FORMAT_1, kind: "an open", flags: [], hasS3: false },
+  { ...RELEASE_0_1_0, kind: "an open", flags: [], hasS3: true },
+  { ...RELEASE_0_1_0, kind: "a secure", flags: ["--secure"], hasS3: true },
 ];
 /** The first release's bench knows only mixes of puts, gets and listings. */
 const OLD_LOAD = ["--mix", "balanced"];
@@ -137,8 +137,8 @@ function largestFile({ dir }: LocalCluster): number {
   return Math.max(...paths.map((path) => Bun.file(path).size));
 }
 
-test.if(LONG)(`a client of ${SECOND_RELEASE.commit} reads files that have only shards, and what it writes is coded`, async () => {
-  const old = releaseOf(SECOND_RELEASE.commit);
+test.if(LONG)(`a client of ${RELEASE_0_1_0.commit} reads files that have only shards, and what it writes is coded`, async () => {
+  const old = releaseOf(RELEASE_0_1_0.commit);
   await using cluster = await startCluster({ superFlags: ["--secure"], env: { QDFS_STRIPES_SPEED: "20" } });
   const run = async (args: readonly string[], stdin?: Buffer) => {
     const { exit, stdout, stderr } = await runCommand(old, args, { env: cluster.env, stdin });
@@ -157,9 +157,9 @@ test.if(LONG)(`a client of ${SECOND_RELEASE.commit} reads files that have only s
 });
 
 test.if(LONG)(
-  `a client of ${THIRD_RELEASE.commit} reads files that were written as shards, and still writes copies`,
+  `a client of ${RELEASE_0_2_0.commit} reads files that were written as shards, and still writes copies`,
   async () => {
-    const old = releaseOf(THIRD_RELEASE.commit);
+    const old = releaseOf(RELEASE_0_2_0.commit);
     await using cluster = await startCluster({ superFlags: ["--secure"] });
     const content = bytesOf(8 * 2 ** 20, 3);
     await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--direct-shards"]);
@@ -257,9 +257,9 @@ test.if(LONG && canMount).each([
   ["an open", []],
   ["a secure", ["--secure"]],
 ])(
-  `%s cluster of ${THIRD_RELEASE.commit} with three SuperNodes, a code, a policy and a mount is upgraded, and can go back`,
+  `%s cluster of ${RELEASE_0_2_0.commit} with three SuperNodes, a code, a policy and a mount is upgraded, and can go back`,
   async (_, superFlags) => {
-    const old = releaseOf(THIRD_RELEASE.commit);
+    const old = releaseOf(RELEASE_0_2_0.commit);
     const isSecure = superFlags.includes("--secure");
     await using cluster = await startCluster({ binary: old, supernodes: 3, superFlags, env: { QDFS_STRIPES_SPEED: "20" } });
     await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--drop-copies-after", "0"]);

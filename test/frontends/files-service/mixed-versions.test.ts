@@ -7,11 +7,11 @@ import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { PlainFiles } from "./plain-files.ts";
 
 test.if(LONG)("a new DataNode serves Files in an open cluster of older servers", async () => {
-  await using cluster = await startCluster({ binary: releaseOf(FIFTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+  await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_4_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
   const listening = { host: "127.0.0.1", port: 0, httpPort: 0, runtime: realRuntime("quiet"), openFiles: loadFiles };
   const disk = { dataDir: join(cluster.dir, "new"), zone: "", weight: 1, capacityBytes: 0, scrubPeriodMs: SCRUB_PERIOD_MS };
   const node = await serveDataNode({ ...listening, ...disk, supernodes: [cluster.address] });

@@ -6,12 +6,12 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { edited } from "./edited.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
-import { PART_BUGS } from "./planted-part-bugs.ts";
+import { UNIT_TEST_BUGS } from "./planted-unit-test-bugs.ts";
 
 const name = process.env.QDFS_PLANT ?? "";
 const bug = name.startsWith("{")
   ? JSON.parse(name)
-  : [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS].find((candidate) => candidate.name === name);
+  : [...PLANTED_BUGS, ...UNIT_TEST_BUGS, ...HARMLESS].find((candidate) => candidate.name === name);
 if (bug === undefined) throw new Error(`unknown planted bug ${JSON.stringify(name)}`);
 const files = edited(bug);
 

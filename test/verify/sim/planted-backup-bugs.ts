@@ -1,6 +1,6 @@
 /** Mistakes in the guards of what a backup or a restore deletes or overwrites. They are grouped by the test that finds them. */
 import { join } from "node:path";
-import type { Edit, Mistake, PartBug } from "./planted-bug.ts";
+import type { Edit, Mistake, UnitTestBug } from "./planted-bug.ts";
 
 /** `file` is relative to `src/host/backup`, and lacks its extension. */
 function edit(file: string, find: string, replace: string): Edit {
@@ -11,7 +11,7 @@ function bug(name: string, wrong: string, ...edits: Edit[]): Mistake {
   return { name: `backup-${name}`, wrong, edits };
 }
 
-function foundBy(test: string, mistakes: readonly Mistake[]): PartBug[] {
+function foundBy(test: string, mistakes: readonly Mistake[]): UnitTestBug[] {
   return mistakes.map((mistake) => ({ ...mistake, test: `test/${test}.test.ts` }));
 }
 
@@ -631,7 +631,7 @@ const RESTORE = [
   ]),
 ];
 
-export const BACKUP_PART_BUGS: readonly PartBug[] = [
+export const BACKUP_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...EXPIRY,
   ...LOCK,
   ...RETENTION,

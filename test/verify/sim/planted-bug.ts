@@ -22,7 +22,7 @@ export interface PlantedBug extends Mistake {
 }
 
 /** A mistake that a unit test finds. Simulated runs find it rarely or never. */
-export interface PartBug extends Mistake {
+export interface UnitTestBug extends Mistake {
   /** Path from the root of the repository. */
   readonly test: string;
 }
@@ -31,7 +31,7 @@ export interface PartBug extends Mistake {
 const DELETING_CODE = /^src\/(host|frontends\/s3\/mirror)\//;
 
 /** Whether a test of `npm test` must find the mistake. A long test is not enough there, because it gates no release. */
-export function needsUsualTest({ edits }: Mistake): boolean {
+export function needsDefaultTest({ edits }: Mistake): boolean {
   return edits.some(({ file }) => DELETING_CODE.test(file));
 }
 

@@ -1,10 +1,10 @@
 /** Mistakes in dropping cached settings. The simulator has no gateway, so a unit test finds them. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const GROUP = "src/client/cluster/cache-group.ts";
 const NODE = "src/datanode/coordinator/bucket-settings.ts";
 
-function bug(name: string, wrong: string, file: string, find: string, replace: string): PartBug {
+function bug(name: string, wrong: string, file: string, find: string, replace: string): UnitTestBug {
   return {
     name,
     wrong: `${wrong} (P64)`,
@@ -13,7 +13,7 @@ function bug(name: string, wrong: string, file: string, find: string, replace: s
   };
 }
 
-export const CACHE_PART_BUGS: readonly PartBug[] = [
+export const CACHE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   bug("uncache-ignores-readers", "a change does not wait for the cache of a mount", NODE, "this.readers.areAllOf(group)", "true"),
   bug("uncache-keeps-entries", "a DataNode drops versions by its old settings", NODE, "this.#known.clear();", ""),
   bug("uncache-keeps-reads", "a read from before a change fills the cache after it", NODE, "this.#generation += 1;", ""),

@@ -1,12 +1,12 @@
 /** Mistakes in the use of the claims of OpenID Connect tokens in policies. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
-function bug(name: string, wrong: string, file: string, find: string, replace: string): PartBug {
+function bug(name: string, wrong: string, file: string, find: string, replace: string): UnitTestBug {
   const edits = [{ file: `src/frontends/iam/policy/${file}.ts`, find, replace }];
   return { name, wrong, edits, test: "test/frontends/iam/policy-claims.test.ts" };
 }
 
-export const CLAIM_PART_BUGS: readonly PartBug[] = [
+export const CLAIM_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   bug("claim-with-slash", "a claim with a slash names a folder of somebody else", "claims", '!value.includes("/") &&', ""),
   bug("empty-claim", "an empty claim before a wildcard matches everything", "claims", 'value !== "" &&', ""),
   bug("first-of-claims", "the order of a list decides about rights", "claims", "values?.length !== 1", "values === undefined"),

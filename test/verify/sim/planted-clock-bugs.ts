@@ -1,6 +1,6 @@
 /** Mistakes in the cluster time. */
 
-import type { PartBug, PlantedBug } from "./planted-bug.ts";
+import type { PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 export const CLOCK_BUGS: readonly PlantedBug[] = [
   {
@@ -64,7 +64,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-export const CLOCK_PART_BUGS: readonly PartBug[] = [
+export const CLOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "new-disk-dates-by-own-clock",
     wrong: "a new disk dates versions before it has asked the others for the time (P59)",

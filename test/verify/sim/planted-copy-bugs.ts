@@ -1,7 +1,7 @@
 /** Mistakes in what a mirror keeps (P61), and in the marks of left-out objects (P62). */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
-export const COPY_PART_BUGS: readonly PartBug[] = [
+export const COPY_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "copy-keeps-nothing",
     wrong: "DataNodes apply the usual retention to the copy of a mirror (P61)",

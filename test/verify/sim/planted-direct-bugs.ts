@@ -1,5 +1,5 @@
 /** Planted mistakes (planted-bugs.ts) in writing shards directly. */
-import type { Edit, PartBug, PlantedBug } from "./planted-bug.ts";
+import type { Edit, PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 const editIn =
   (file: string) =>
@@ -60,7 +60,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
 
 const test = "test/datanode/stripes/direct-shards.test.ts";
 
-export const DIRECT_PART_BUGS: readonly PartBug[] = [
+export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "shard-stored-without-a-ticket",
     wrong: "a holder takes a writer's shard under any name (P57)",

@@ -1,10 +1,10 @@
 /** Mistakes in how several SuperNodes list, answer watchers and take commands. Unit tests find them. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const CATALOGUES = "test/supernode/catalogues.test.ts";
 const TICKETS = "test/supernode/tickets.test.ts";
 
-export const LISTING_BUGS: readonly PartBug[] = [
+export const LISTING_BUGS: readonly UnitTestBug[] = [
   {
     name: "listed-by-an-old-map",
     wrong: "a member lists by its own map, although the files have moved on (P30)",

@@ -1,5 +1,5 @@
 /** Mistakes in the locks of mounts. */
-import type { PartBug, PlantedBug } from "./planted-bug.ts";
+import type { PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 function bug(name: string, wrong: string, seed: number, file: string, find: string, replace: string): PlantedBug {
   return { name, wrong, edits: [{ file: `src/${file}`, find, replace }], recipe: "mounts", seed };
@@ -56,7 +56,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
 ];
 
-export const LOCK_PART_BUGS: readonly PartBug[] = [
+export const LOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "fence-overlooked",
     wrong: "a coordinator takes the change of a mount whose lease was taken over (P51); the mount usually notices first",

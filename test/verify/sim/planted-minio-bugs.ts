@@ -1,9 +1,9 @@
 /** Mistakes of `--remove-minio`, one for each guard of its deletions. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const REMOVE = "test/host/minio/remove.test.ts";
 
-export const MINIO_PART_BUGS: readonly PartBug[] = [
+export const MINIO_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   // Whether anything may be deleted.
   {
     name: "minio-removed-unasked",

@@ -1,5 +1,5 @@
 /** Mistakes of a mirror, one for each guard of a deletion or overwrite. docs/internals/mirror.md has its rules. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const PLAN = "test/frontends/s3/mirror/plan.test.ts";
 const DELETIONS = "test/frontends/s3/mirror/deletions.test.ts";
@@ -8,7 +8,7 @@ const RULES = "test/frontends/s3/mirror/rules.test.ts";
 const RESUME = "test/frontends/s3/mirror/resume.test.ts";
 const KEEP = "test/frontends/s3/mirror/keep.test.ts";
 
-export const MIRROR_PART_BUGS: readonly PartBug[] = [
+export const MIRROR_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   // What counts as a loss.
   {
     name: "mirror-removal-is-no-loss",

@@ -1,15 +1,15 @@
 /** Mistakes in reading and restoring the past of a bucket. */
-import type { Edit, PartBug } from "./planted-bug.ts";
+import type { Edit, UnitTestBug } from "./planted-bug.ts";
 
 const VIEW_TEST = "test/frontends/s3/views/views.test.ts";
 const LISTING_TEST = "test/frontends/s3/views/listing.test.ts";
 const PLAN_TEST = "test/frontends/past/rollback-plan.test.ts";
 
-function bug(name: string, wrong: string, test: string, ...edits: Edit[]): PartBug {
+function bug(name: string, wrong: string, test: string, ...edits: Edit[]): UnitTestBug {
   return { name, wrong, edits, test };
 }
 
-export const PAST_PART_BUGS: readonly PartBug[] = [
+export const PAST_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   bug("view-without-window", "a view answers for a time outside the window", VIEW_TEST, {
     file: "src/frontends/s3/gateway/views.ts",
     find: "if (exactness.isExact) return;",

@@ -1,5 +1,5 @@
 /** Mistakes in ranged reads. */
-import type { PartBug, PlantedBug } from "./planted-bug.ts";
+import type { PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 const READER = "src/client/chunks/range-read.ts";
 
@@ -26,7 +26,7 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-export const RANGE_PART_BUGS: readonly PartBug[] = [
+export const RANGE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "blocks-not-verified",
     wrong: "a reader does not check blocks against their checksums (I10); the simulated network damages no bytes",

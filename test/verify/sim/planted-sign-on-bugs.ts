@@ -1,9 +1,9 @@
 /** Mistakes in the checks of OpenID Connect tokens, and in the sessions that they begin. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 type Row = readonly [name: string, wrong: string, find: string, replace: string];
 
-function bugs(file: string, test: string, ...rows: readonly Row[]): readonly PartBug[] {
+function bugs(file: string, test: string, ...rows: readonly Row[]): readonly UnitTestBug[] {
   return rows.map(([name, wrong, find, replace]) => ({
     name: `oidc-${name}`,
     wrong,
@@ -12,7 +12,7 @@ function bugs(file: string, test: string, ...rows: readonly Row[]): readonly Par
   }));
 }
 
-export const SIGN_ON_PART_BUGS: readonly PartBug[] = [
+export const SIGN_ON_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   bugs(
     "iam/oidc/token",
     "provider",

@@ -1,5 +1,5 @@
 /** Planted mistakes (planted-bugs.ts) in erasure coding: those that the simulator finds, and those that need one exact moment. */
-import type { Edit, PartBug, PlantedBug } from "./planted-bug.ts";
+import type { Edit, PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 const editIn =
   (file: string) =>
@@ -108,7 +108,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
 
 const test = "test/datanode/stripes/stripe-rules.test.ts";
 
-export const STRIPE_PART_BUGS: readonly PartBug[] = [
+export const STRIPE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "stripe-outlives-rows",
     wrong: "an attempt writes its stripe although the chunk's rows have changed (P40)",

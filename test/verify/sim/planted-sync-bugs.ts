@@ -1,12 +1,12 @@
 /** Mistakes of `sync` and other copies between trees, one for each guard of a deletion or overwrite. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const DELETIONS = "test/host/sync/deletions.test.ts";
 const LOCAL_FILES = "test/host/sync/local-files.test.ts";
 const EXISTING_FILE = "test/host/local/existing-file.test.ts";
 const LEFT_OUT = "test/host/minio/left-out.test.ts";
 
-export const SYNC_PART_BUGS: readonly PartBug[] = [
+export const SYNC_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   // Whether anything may be deleted.
   {
     name: "sync-deletes-unasked",

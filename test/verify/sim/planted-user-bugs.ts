@@ -1,13 +1,13 @@
 /** Mistakes in the gateway's decisions about users. The simulator has no gateway, so unit tests find them. */
-import type { PartBug } from "./planted-bug.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
 
 const IAM = "src/frontends/iam";
 
-function bug(name: string, wrong: string, file: string, find: string, replace: string, test = "users"): PartBug {
+function bug(name: string, wrong: string, file: string, find: string, replace: string, test = "users"): UnitTestBug {
   return { name, wrong, edits: [{ file, find, replace }], test: `test/frontends/s3/authorization/${test}.test.ts` };
 }
 
-export const USER_PART_BUGS: readonly PartBug[] = [
+export const USER_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   bug(
     "user-falls-back",
     "a user whom nothing allows a request gets the rights of the users' account",

@@ -1,5 +1,5 @@
 /** Mistakes in how several SuperNodes choose the map. The simulator finds those that most runs meet, unit tests the others. */
-import type { PartBug, PlantedBug } from "./planted-bug.ts";
+import type { PlantedBug, UnitTestBug } from "./planted-bug.ts";
 
 const VOTES = "src/core/cluster/map/votes.ts";
 const ELECTION = "src/supernode/voting/election.ts";
@@ -64,7 +64,7 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-export const VOTING_PART_BUGS: readonly PartBug[] = [
+export const VOTING_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "refused-by-an-old-map",
     wrong: "a leader that changes nothing answers without asking whether it still leads (P25)",

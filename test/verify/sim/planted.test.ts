@@ -4,9 +4,9 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
 import { edited } from "./edited.ts";
-import { type Mistake, needsUsualTest, type PartBug } from "./planted-bug.ts";
+import { type Mistake, needsDefaultTest, type UnitTestBug } from "./planted-bug.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
-import { PART_BUGS } from "./planted-part-bugs.ts";
+import { UNIT_TEST_BUGS } from "./planted-unit-test-bugs.ts";
 import { withSeed } from "./renew-seeds.ts";
 import { bugsByRule } from "./rules.ts";
 import { BROKEN_CODE, ENGINE, findSeed, hunt, isViolation, PLANT, ROOT } from "./seed-search.ts";
@@ -37,9 +37,9 @@ async function forEachItem<T>(run: () => Promise<T>): Promise<T> {
 }
 
 /** What the bug's test prints up to its first failure, without the names of tests and the lines of source. */
-async function failureOf(bug: PartBug): Promise<string> {
+async function failureOf(bug: UnitTestBug): Promise<string> {
   const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${bug.test}`];
-  const long = needsUsualTest(bug) && { QDFS_LONG: "" };
+  const long = needsDefaultTest(bug) && { QDFS_LONG: "" };
   const env = { ...process.env, ...ENGINE, ...long, NO_COLOR: "1", QDFS_PLANT: JSON.stringify(bug) };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdout: "ignore", stderr: "pipe" });
   return (await new Response(child.stderr).text()).replace(/^(\(pass\)| *\d+ \|).*\n/gm, "");
@@ -51,7 +51,7 @@ function isFailedExpectation(output: string): boolean {
 
 test("every rule of the protocol has a planted bug that breaks it, and all names are different", () => {
   expect([...bugsByRule()].filter(([, names]) => names.length === 0).map(([rule]) => rule)).toEqual([]);
-  const names = [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS].map(({ name }) => name);
+  const names = [...PLANTED_BUGS, ...UNIT_TEST_BUGS, ...HARMLESS].map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
 });
 
@@ -60,7 +60,7 @@ test.concurrent.each(PLANTED_BUGS.filter(isUsual))("finds $name: $wrong", async 
   expect(isViolation(found), JSON.stringify(found)).toBe(true);
 });
 
-test.concurrent.each(PART_BUGS.filter(isUsual))("$test finds $name: $wrong", async (bug) => {
+test.concurrent.each(UNIT_TEST_BUGS.filter(isUsual))("$test finds $name: $wrong", async (bug) => {
   const output = await forEachItem(() => failureOf(bug));
   expect(isFailedExpectation(output), output).toBe(true);
 });
@@ -89,7 +89,7 @@ test.concurrent.each(LONG ? [...BROKEN] : [])(
 // A field that is gone throws nothing, and an error may be caught. Either could lead to some other violation.
 test.concurrent.if(LONG)("no edit uses a name that its source does not have", async () => {
   const silent = { name: "silent", wrong: "", edits: [{ ...BROKEN[0].edits[0], replace: "return a.noSuchField - b.node;" }] };
-  const errors = await forEachItem(() => unknownNames([...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS, silent]));
+  const errors = await forEachItem(() => unknownNames([...PLANTED_BUGS, ...UNIT_TEST_BUGS, ...HARMLESS, silent]));
   expect(errors).toEqual([expect.stringMatching(/^silent: .*noSuchField/)]);
 });
 
@@ -98,7 +98,7 @@ test.concurrent.each(LONG ? [...HARMLESS] : [])("finds nothing wrong with the ha
 });
 
 test("every edit fits its source, so no planted bug is lost unnoticed", () => {
-  for (const bug of [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS]) expect(edited(bug).size).toBeGreaterThan(0);
+  for (const bug of [...PLANTED_BUGS, ...UNIT_TEST_BUGS, ...HARMLESS]) expect(edited(bug).size).toBeGreaterThan(0);
   const find = "no source has this";
   expect(() => edited({ name: "x", wrong: "", edits: [{ file: "src/core/limits.ts", find, replace: "" }] })).toThrow(find);
 });

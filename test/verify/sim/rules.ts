@@ -1,7 +1,7 @@
 /** `bun test/verify/sim/rules.ts` prints which planted bugs break which protocol rule. The bugs cite the rules in `wrong`. */
 import { PROTOCOL_NUMBERS } from "../../support/protocol.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
-import { PART_BUGS } from "./planted-part-bugs.ts";
+import { UNIT_TEST_BUGS } from "./planted-unit-test-bugs.ts";
 
 const RULES = PROTOCOL_NUMBERS.filter((number) => number.startsWith("P"));
 
@@ -11,7 +11,7 @@ function rulesIn(text: string): readonly string[] {
 
 /** For each protocol rule, the names of the planted bugs that break it. */
 export function bugsByRule(): ReadonlyMap<string, readonly string[]> {
-  const bugs = [...PLANTED_BUGS, ...PART_BUGS];
+  const bugs = [...PLANTED_BUGS, ...UNIT_TEST_BUGS];
   return new Map(RULES.map((rule) => [rule, bugs.filter(({ wrong }) => rulesIn(wrong).includes(rule)).map(({ name }) => name)]));
 }
 

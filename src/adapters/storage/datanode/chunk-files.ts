@@ -32,7 +32,7 @@ import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
-import { FlushRounds } from "../files/flush-rounds.ts";
+import { GroupFlush } from "../files/group-flush.ts";
 import { InodeCounter } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
 import { prefetch } from "../files/prefetch.ts";
@@ -74,7 +74,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #key: SealingKey | undefined;
   readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
-  readonly #rounds: FlushRounds;
+  readonly #rounds: GroupFlush;
   readonly #cached = new CachedReader();
   readonly #inodes: InodeCounter;
   #serial = 0;
@@ -96,7 +96,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined, flushMs: () => number) {
-    this.#rounds = new FlushRounds(realRuntime(), flushMs);
+    this.#rounds = new GroupFlush(realRuntime(), flushMs);
     this.#dataDir = dataDir;
     this.#key = key;
     this.#sealedRanges = key && new SealedRanges(key);

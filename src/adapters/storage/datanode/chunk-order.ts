@@ -7,7 +7,7 @@ import { cpus } from "node:os";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { MIB } from "../../../core/limits.ts";
 import { partsOfId } from "../../../core/wire/extents.ts";
-import { DiskPace } from "../files/disk-pace.ts";
+import { DiskLatency } from "../files/disk-latency.ts";
 
 /** No single hard disk transfers a MiB in less time. */
 const HARD_DISK_MS_PER_MIB = 3;
@@ -55,7 +55,7 @@ export class ChunkOrder {
   /** How many chunks in a row have found the CPUs overloaded. */
   #overloadedCount = 0;
   readonly #nowMs: () => number;
-  readonly #pace = new DiskPace(HARD_DISK_MS_PER_MIB);
+  readonly #latency = new DiskLatency(HARD_DISK_MS_PER_MIB);
   /** The waiting chunks of each upload of which a chunk is being transferred. */
   readonly #queues = new Map<string, Waiting[]>();
 
@@ -69,7 +69,7 @@ export class ChunkOrder {
   async run<T>(chunk: ChunkId, sizeBytes: number, transfer: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     if (sizeBytes < MIB) return await transfer();
-    if (this.#pace.shortestMs < HARD_DISK_MS_PER_MIB) return await this.#timed(sizeBytes, transfer);
+    if (this.#latency.shortestMs < HARD_DISK_MS_PER_MIB) return await this.#timed(sizeBytes, transfer);
     this.#overloadedCount = this.#cpuLoad() > RUNNABLE_PER_CORE_MAX ? this.#overloadedCount + 1 : 0;
     if (this.#overloadedCount > RUN_CHUNKS) return await transfer();
     const { upload, index } = partsOfId(chunk);
@@ -90,7 +90,7 @@ export class ChunkOrder {
   async #timed<T>(sizeBytes: number, transfer: () => Promise<T>): Promise<T> {
     const startMs = this.#nowMs();
     const result = await transfer();
-    this.#pace.observe(((this.#nowMs() - startMs) * MIB) / sizeBytes);
+    this.#latency.observe(((this.#nowMs() - startMs) * MIB) / sizeBytes);
     return result;
   }
 }

@@ -321,7 +321,7 @@ export class SqliteNodeStore implements NodeStore {
 
   /** How long the disk currently needs for a flush. */
   get flushMs(): number {
-    return this.#database.flushPace.shortestMs;
+    return this.#database.flushLatency.shortestMs;
   }
 
   get sequence(): number {

@@ -15,7 +15,7 @@ import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
-import { DiskPace } from "../files/disk-pace.ts";
+import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
@@ -143,7 +143,7 @@ export class Database {
   readonly pageBytes: number;
   /** How long `sync` and `syncNow` took, in ms. */
   readonly flushTimes = new Histogram();
-  readonly flushPace = new DiskPace();
+  readonly flushLatency = new DiskLatency();
   readonly #directory: string;
   readonly #driver: Connection;
   readonly #begin: Statement<[]>;
@@ -321,7 +321,7 @@ export class Database {
   #flushed(startMs: number): void {
     const tookMs = performance.now() - startMs;
     this.flushTimes.observe(tookMs);
-    this.flushPace.observe(tookMs);
+    this.flushLatency.observe(tookMs);
   }
 
   #flush(file: number): Promise<void> {

@@ -27,7 +27,7 @@ import {
 } from "./bulk-wire.ts";
 import { HttpConnections } from "./connections.ts";
 import { errorIn } from "./errors.ts";
-import { SignsOfLife } from "./signs-of-life.ts";
+import { LivenessProbe } from "./liveness-probe.ts";
 
 /** A transfer with a live server may be this slow. A chunk of the default size must take less than HTTP_IDLE_MS at this rate. */
 export const TRANSFER_BYTES_PER_SEC_MIN: number = 100 * KIB;
@@ -73,7 +73,7 @@ export class HttpBulkClient implements BulkClient {
   readonly #runtime: Runtime;
   readonly #connections: HttpConnections;
   readonly #requests: HttpRequests;
-  readonly #signsOfLife: SignsOfLife;
+  readonly #livenessProbe: LivenessProbe;
   readonly #credentials: Credentials | undefined;
   /** Caches the TLS link of each secure server by its HTTP address, until a connection fails. */
   readonly #links = new Map<string, Promise<Link>>();
@@ -82,7 +82,7 @@ export class HttpBulkClient implements BulkClient {
     this.#runtime = runtime;
     this.#connections = connections;
     this.#requests = new HttpRequests(runtime, RENEWALS_MAX);
-    this.#signsOfLife = new SignsOfLife(runtime.timers, (link) =>
+    this.#livenessProbe = new LivenessProbe(runtime.timers, (link) =>
       this.#requests.run(CHUNK_STALL_MS, async (signal) => (await ask(link, "/healthz", { method: "GET", signal })).text()),
     );
     this.#credentials = credentials;
@@ -183,7 +183,7 @@ export class HttpBulkClient implements BulkClient {
           let [sizeBytes, sinceMs] = [sentBytes, beganMs];
           const extend = (): void =>
             within(Math.max(1, Math.min(spanMs(sizeBytes), sinceMs + slowSpanMs(sizeBytes) - clock.monotonicMs())));
-          const cancel = isOptional ? undefined : this.#signsOfLife.watch(link, extend);
+          const cancel = isOptional ? undefined : this.#livenessProbe.watch(link, extend);
           try {
             return await run(link, signal, (answerBytes) => {
               [sizeBytes, sinceMs] = [answerBytes, clock.monotonicMs()];

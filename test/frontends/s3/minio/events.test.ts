@@ -7,7 +7,7 @@ import { uriEncoded } from "../../../../src/core/base/uri.ts";
 import { type Access, send } from "../../../host/minio/requests.ts";
 import { builtBinary, PATIENCE_MS, readLines, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../../support/old-release.ts";
 import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
 import { S3Caller } from "../../../support/s3-caller.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
@@ -179,7 +179,7 @@ test.if(LONG)("mc mirror --watch --remove copies odd names, and deletes the righ
 
 test.if(LONG)("the format of 0.4.0 stays until it is switched, and the choice outlasts a rollback", async () => {
   await using hook = receiver();
-  const [root, old] = [newDir(), releaseOf(FIFTH_RELEASE.commit)];
+  const [root, old] = [newDir(), releaseOf(RELEASE_0_4_0.commit)];
   const run = async (binary: string, ...flags: string[]) => {
     await using server = await launch(root, flags, binary, hook.variables);
     const { supernode } = await server.ready;

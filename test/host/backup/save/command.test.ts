@@ -8,7 +8,7 @@ import { runBackupProcess } from "../../../../src/host/backup-schedule/backup-pr
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
 import { builtBinary, fails, PATIENCE_MS, putText, startCluster, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
-import { FIFTH_RELEASE, releaseOf } from "../../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../../support/old-release.ts";
 import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
@@ -20,7 +20,7 @@ describe.if(LONG)("qdfs backup --to", () => {
   let store: LocalCluster;
   let old: LocalCluster;
   beforeAll(async () => {
-    [store, old] = await Promise.all([startCluster(ONE), startCluster({ ...ONE, binary: releaseOf(FIFTH_RELEASE.commit) })]);
+    [store, old] = await Promise.all([startCluster(ONE), startCluster({ ...ONE, binary: releaseOf(RELEASE_0_4_0.commit) })]);
     await putText(store, "/photos/a", "a".repeat(5_000_000));
     await putText(old, "/other/b", "b");
   });

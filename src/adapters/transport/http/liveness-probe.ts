@@ -8,7 +8,7 @@ import type { Link } from "../links.ts";
 /** The pause before each probe. Most transfers end before the first. */
 const PROBE_PAUSE_MS = 1_000;
 
-export class SignsOfLife {
+export class LivenessProbe {
   readonly #timers: Timers;
   readonly #probe: (link: Link) => Promise<unknown>;
   /** The probes in progress, by the server's address. */

@@ -25,7 +25,7 @@ interface Member {
   readonly settle: (outcome: Promise<void>) => void;
 }
 
-export class FlushRounds {
+export class GroupFlush {
   readonly #runtime: Runtime;
   readonly #flushMs: () => number;
   readonly #waiting: Member[] = [];

@@ -1,25 +1,25 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
-import { BACKUP_PART_BUGS } from "./planted-backup-bugs.ts";
-import type { PartBug } from "./planted-bug.ts";
-import { CACHE_PART_BUGS } from "./planted-cache-bugs.ts";
-import { CLAIM_PART_BUGS } from "./planted-claim-bugs.ts";
-import { CLOCK_PART_BUGS } from "./planted-clock-bugs.ts";
-import { COPY_PART_BUGS } from "./planted-copy-bugs.ts";
-import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
+import { BACKUP_UNIT_TEST_BUGS } from "./planted-backup-bugs.ts";
+import type { UnitTestBug } from "./planted-bug.ts";
+import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
+import { CLAIM_UNIT_TEST_BUGS } from "./planted-claim-bugs.ts";
+import { CLOCK_UNIT_TEST_BUGS } from "./planted-clock-bugs.ts";
+import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
+import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
-import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
-import { MINIO_PART_BUGS } from "./planted-minio-bugs.ts";
-import { MIRROR_PART_BUGS } from "./planted-mirror-bugs.ts";
-import { PAST_PART_BUGS } from "./planted-past-bugs.ts";
-import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
-import { SIGN_ON_PART_BUGS } from "./planted-sign-on-bugs.ts";
-import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
-import { SYNC_PART_BUGS } from "./planted-sync-bugs.ts";
-import { USER_PART_BUGS } from "./planted-user-bugs.ts";
-import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
+import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
+import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
+import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
+import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
+import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
+import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
+import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
+import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
+import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
+import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
 
-export const PART_BUGS: readonly PartBug[] = [
+export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "promised-above-the-ceiling",
     wrong: "a promise is answered before the ceiling on disk is above it (P3); runs are too short to reach a ceiling",
@@ -588,21 +588,21 @@ export const PART_BUGS: readonly PartBug[] = [
     ],
     test: "test/datanode/cluster.test.ts",
   },
-  ...BACKUP_PART_BUGS,
+  ...BACKUP_UNIT_TEST_BUGS,
   ...LISTING_BUGS,
-  ...USER_PART_BUGS,
-  ...CLAIM_PART_BUGS,
-  ...SIGN_ON_PART_BUGS,
-  ...CACHE_PART_BUGS,
-  ...LOCK_PART_BUGS,
-  ...PAST_PART_BUGS,
-  ...CLOCK_PART_BUGS,
-  ...VOTING_PART_BUGS,
-  ...STRIPE_PART_BUGS,
-  ...MINIO_PART_BUGS,
-  ...SYNC_PART_BUGS,
-  ...MIRROR_PART_BUGS,
-  ...RANGE_PART_BUGS,
-  ...DIRECT_PART_BUGS,
-  ...COPY_PART_BUGS,
+  ...USER_UNIT_TEST_BUGS,
+  ...CLAIM_UNIT_TEST_BUGS,
+  ...SIGN_ON_UNIT_TEST_BUGS,
+  ...CACHE_UNIT_TEST_BUGS,
+  ...LOCK_UNIT_TEST_BUGS,
+  ...PAST_UNIT_TEST_BUGS,
+  ...CLOCK_UNIT_TEST_BUGS,
+  ...VOTING_UNIT_TEST_BUGS,
+  ...STRIPE_UNIT_TEST_BUGS,
+  ...MINIO_UNIT_TEST_BUGS,
+  ...SYNC_UNIT_TEST_BUGS,
+  ...MIRROR_UNIT_TEST_BUGS,
+  ...RANGE_UNIT_TEST_BUGS,
+  ...DIRECT_UNIT_TEST_BUGS,
+  ...COPY_UNIT_TEST_BUGS,
 ];

@@ -1,7 +1,7 @@
 const SAMPLES = 16;
 
 /** How long a disk needs for one kind of work, such as a flush. */
-export class DiskPace {
+export class DiskLatency {
   readonly #recentMs: number[];
 
   /** `assumedMs` counts as the first sample. */
