@@ -47,7 +47,7 @@ test("every flag of every server has a variable and a key, unless it is for one 
       }
     }
   }
-}, 120_000);
+});
 
 test("--without-others is no setting, or the first SuperNode to start after a power loss would strike off the others", async () => {
   await expect(wordsOf("supernode", "without-others = true")).rejects.toThrow("is for one start only");

@@ -1,5 +1,5 @@
 /** Output and exit codes of the executable, without a cluster. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
@@ -11,9 +11,6 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { builtBinary } from "../support/harness.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
-
-/** Processes are slow on a busy machine. Bun resets this after each file, and bunfig.toml has no such setting. */
-setDefaultTimeout(600_000);
 
 const temporaryDir = temporaryDirs();
 

@@ -1,12 +1,10 @@
 /** `qdfs share` finds the gateway's address by itself. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { seenThrough, urlOf } from "../../src/core/cluster/map/s3-endpoint.ts";
 import { GatewayPorts } from "../../src/supernode/monitoring/gateway-ports.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
-import { PATIENCE_MS, until } from "../support/harness.ts";
+import { until } from "../support/harness.ts";
 import { type Run, runCli } from "./run-cli.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const GATEWAY = { host: "0.0.0.0", port: 9000, tls: false, console: false, publicUrl: "", region: "us-east-1", ageMs: 0 };
 

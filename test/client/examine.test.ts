@@ -14,7 +14,7 @@ const CHUNKED_BYTES = 9_000; // three chunks
 const FILES_MAX = 1_000;
 
 // WebAssembly is compiled in the background, which takes time on a busy machine
-beforeAll(async () => await warmUpChecksums(8), 60_000);
+beforeAll(async () => await warmUpChecksums(8));
 
 async function began(files: number): Promise<{ cluster: MemoryCluster; client: Client }> {
   const cluster = new MemoryCluster();

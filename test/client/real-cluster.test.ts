@@ -1,6 +1,6 @@
 /** The client library against a real cluster in this process: sockets, SQLite and files. Only the executable is missing. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,9 +13,6 @@ import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { collect, inPieces, someBytes } from "./fakes.ts";
 
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
-
-const PATIENCE_MS = 600_000;
 const MIB = 1 << 20;
 const root = mkdtempSync(join(tmpdir(), "qdfs-client-"));
 const runtime = realRuntime("warn");
@@ -43,14 +40,14 @@ beforeAll(async () => {
     ),
   );
   client = await connect({ addresses: [superNode.grpc], cacheDir: join(root, "cache") });
-}, PATIENCE_MS);
+});
 
 afterAll(async () => {
   await client.close();
   for (const node of nodes) await node.drain();
   if (superNodeServes) await superNode.drain();
   rmSync(root, { recursive: true, force: true });
-}, PATIENCE_MS);
+});
 
 test("small files: put, get, versions, conditions, removal, restoration", async () => {
   const one = new TextEncoder().encode("one");
@@ -72,25 +69,21 @@ test("small files: put, get, versions, conditions, removal, restoration", async 
   expect(Buffer.from((await client.read("/s/ä/f")).bytes).toString()).toBe("one");
 });
 
-test(
-  "a large file comes back unchanged, in full and in ranges, and can be copied and moved",
-  async () => {
-    const bytes = someBytes(9 * MIB + 123);
-    await client.put("/big", inPieces(bytes, 100_000), { modifiedAtMs: 1234, mode: 0o640 });
-    expect(Buffer.compare(await collect((await client.get("/big")).body), bytes)).toBe(0);
-    const range = { start: 4 * MIB - 5, end: 4 * MIB + 5 };
-    expect(
-      Buffer.compare(await collect((await client.get("/big", { range })).body), bytes.subarray(range.start, range.end + 1)),
-    ).toBe(0);
-    expect((await client.copy("/big", "/copy")).version).toBe(1);
-    expect((await client.move("/copy", "/moved")).path).toBe("/moved");
-    expect(await codeFrom(client.get("/copy"))).toBe("NOT_FOUND");
-    const moved = await client.get("/moved");
-    expect(moved.version).toMatchObject({ modifiedAtMs: 1234, mode: 0o640 });
-    expect(Buffer.compare(await collect(moved.body), bytes)).toBe(0);
-  },
-  PATIENCE_MS,
-);
+test("a large file comes back unchanged, in full and in ranges, and can be copied and moved", async () => {
+  const bytes = someBytes(9 * MIB + 123);
+  await client.put("/big", inPieces(bytes, 100_000), { modifiedAtMs: 1234, mode: 0o640 });
+  expect(Buffer.compare(await collect((await client.get("/big")).body), bytes)).toBe(0);
+  const range = { start: 4 * MIB - 5, end: 4 * MIB + 5 };
+  expect(
+    Buffer.compare(await collect((await client.get("/big", { range })).body), bytes.subarray(range.start, range.end + 1)),
+  ).toBe(0);
+  expect((await client.copy("/big", "/copy")).version).toBe(1);
+  expect((await client.move("/copy", "/moved")).path).toBe("/moved");
+  expect(await codeFrom(client.get("/copy"))).toBe("NOT_FOUND");
+  const moved = await client.get("/moved");
+  expect(moved.version).toMatchObject({ modifiedAtMs: 1234, mode: 0o640 });
+  expect(Buffer.compare(await collect(moved.body), bytes)).toBe(0);
+});
 
 test("every put that returned is in the next listing", async () => {
   await Promise.all(Array.from({ length: 40 }, (_, i) => client.put(`/list/f${String(i).padStart(2, "0")}`, someBytes(10))));
@@ -148,7 +141,6 @@ test.if(LONG)(
     await client.put("/large-during", bytes);
     expect(await codeFrom(client.status())).toBe("CLUSTER_UNREACHABLE");
   },
-  PATIENCE_MS,
 );
 
 test.if(LONG)(
@@ -162,5 +154,4 @@ test.if(LONG)(
     expect(performance.now() - startMs).toBeLessThan(30_000);
     expect((await client.read("/during/0", { consistency: "eventual" })).guarantee).toBe("eventual");
   },
-  PATIENCE_MS,
 );

@@ -14,4 +14,4 @@ test("a client of the library uses no poll socket, which would keep its program 
   expect(isUsed()).toBe(false);
   await (await connectInternally(options)).close();
   expect(isUsed()).toBe(true);
-}, 120_000);
+});

@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { canMount } from "../frontends/mount/harness.ts";
-import { builtBinary, PATIENCE_MS } from "../support/harness.ts";
+import { builtBinary } from "../support/harness.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 
@@ -12,7 +12,7 @@ const canBeSurveyed = (line: string) => canMount || !line.startsWith("mount /tre
 
 beforeAll(async () => {
   today = await survey({ binary: builtBinary(), root: resolve(import.meta.dir, "../..") });
-}, PATIENCE_MS);
+});
 
 test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {
   expect(released(kind).length).toBeGreaterThan(20);

@@ -1,14 +1,12 @@
 /** Follows docs/operations/backup.md on machines in namespaces. The backup disk is a directory that all of them see. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { block } from "../install/shell.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, scratch, until } from "../support/harness.ts";
+import { builtBinary, bytesOf, scratch, until } from "../support/harness.ts";
 import { RELEASE_0_4_0, releaseOf } from "../support/old-release.ts";
 import { expectTranscript } from "../support/transcript.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const PAGE = readFileSync(new URL("../../docs/operations/backup.md", import.meta.url), "utf8");
 

@@ -1,5 +1,5 @@
 /** `qdfs doctor` on real processes: a node that is killed, one that hangs, one that flaps, and a disk that fills up. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { FLAP_HOLD_MS } from "../../src/core/limits.ts";
@@ -7,8 +7,6 @@ import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { bytesOf, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { onSmallDisk } from "../support/small-disk.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 interface Diagnosis {
   readonly healthy: boolean;

@@ -1,13 +1,11 @@
 /** `qdfs events`, `history` and `top` on real processes, of which some are killed. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Exit } from "../../src/core/base/errors.ts";
 import type { EventRow } from "../../src/core/views/events.ts";
 import type { HistoryRow } from "../../src/core/views/history.ts";
 import type { Top } from "../../src/core/views/top.ts";
 import { builtBinary, fails, follow, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.concurrent.if(LONG)("the load is remembered, and who was killed also by the next SuperNode", async () => {
   await using cluster = await startCluster();

@@ -1,13 +1,11 @@
 /** Traces and logs of real processes, from the client to the disks. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Exit } from "../../src/core/base/errors.ts";
 import { type CollectedSpan, Collector, factOf } from "../adapters/telemetry/collector.ts";
 import { bytesOf, fails, putText, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const CALLER = "00f067aa0ba902b7";
 

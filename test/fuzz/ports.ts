@@ -36,7 +36,7 @@ export function startFuzzCluster(mode: "secure" | "mixed" = "secure") {
     });
   }
 
-  beforeEach(ensureRunning, 600_000);
+  beforeEach(ensureRunning);
   afterAll(() => {
     child?.kill();
     rmSync(root, { recursive: true });

@@ -10,7 +10,7 @@ import { type S3Server, serveS3 } from "../../src/frontends/s3/serve.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../support/harness.ts";
+import { builtBinary, scratch, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 
 const runtime = realRuntime("quiet");
@@ -85,5 +85,4 @@ for (const [kind, account] of [
         await until(async () => (await fetch(s3.gateway.endpoint + path)).ok, `${path} is public`);
       expect((await keys.list()).map(({ name }) => name).sort()).toEqual(["camera", account, "s3-users"]);
     },
-    PATIENCE_MS,
   );

@@ -15,7 +15,6 @@ import { ControlPlane } from "./control-plane.ts";
 import { decoded, PodRunner } from "./pod-runner.ts";
 import { type Bucket, block, eventually, getObjects, putObjects, RunningProcess } from "./shell.ts";
 
-const STEP_MS = 900_000;
 const BASE = "/api/v1/namespaces/storage";
 const SUPERNODE = "qdfs-supernode-0";
 const SUPERNODES = [SUPERNODE, "qdfs-supernode-1", "qdfs-supernode-2"];
@@ -95,7 +94,7 @@ function step(name: string, body: () => Promise<void>): void {
       throw error;
     }
   };
-  test(name, run, STEP_MS);
+  test(name, run);
 }
 
 async function imageArchive(): Promise<string> {
@@ -109,7 +108,7 @@ async function imageArchive(): Promise<string> {
 describe.if(LONG)("the Helm chart", () => {
   beforeAll(async () => {
     tools = (await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
-  }, STEP_MS);
+  });
 
   describe("with other values", () => {
     const helm = (...words: string[]) => new RunningProcess([join(tools, "helm"), ...words], { cwd: ROOT }).ok();
@@ -237,14 +236,14 @@ describe.if(LONG)("the Helm chart", () => {
           status: { capacity: { cpu, memory: `${cpu}0Gi`, pods: "100" }, conditions: [{ type: "Ready", status: "True" }] },
         });
       runner = new PodRunner(directory(), network, plane, image, "storage");
-    }, STEP_MS);
+    });
 
     afterAll(async () => {
       await runner?.[Symbol.asyncDispose]();
       await plane?.[Symbol.asyncDispose]();
       network?.[Symbol.dispose]();
       rmSync(scratch, { recursive: true, force: true });
-    }, STEP_MS);
+    });
 
     step("one command installs a secure cluster on three hosts, with its buckets and its key", async () => {
       const notes = await plane.run(guide("install"));

@@ -1,5 +1,5 @@
 /** Types `npm start` and the manual's install lines with the Node.js and npm that are on the PATH. It needs no root. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,8 +8,6 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
 import { block, get, put, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, User } from "./user.ts";
-
-setDefaultTimeout(1_200_000); // an install downloads all dependencies, and compiles qdfs
 
 const guide = (name: string): string => block("docs/start/install.md", name);
 

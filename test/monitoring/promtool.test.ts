@@ -1,5 +1,5 @@
 /** What Prometheus' own checker says of our metrics, alerts and their tests. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
@@ -16,8 +16,6 @@ import { ServedS3 } from "../frontends/s3/served.ts";
 import { ScriptedCluster } from "../supernode/scripted-cluster.ts";
 import { LONG } from "../support/long.ts";
 import { promtool } from "./promtool.ts";
-
-setDefaultTimeout(600_000); // the first run fetches promtool
 
 const read = (file: string) => readFileSync(join(import.meta.dir, file), "utf8");
 const ofProcess = () => new EventLoopWatch(new FakeRuntime()).metrics() + processMetrics();

@@ -2,7 +2,7 @@
  * Real clusters lose power under load: one server, several, or all at once. No acknowledged put is lost, and no read goes back.
  */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,8 +21,6 @@ import { Workload } from "../../src/verify/chaos/workload.ts";
 import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const SUPERNODE = "super";
 const NODES = ["dn1", "dn2", "dn3"];

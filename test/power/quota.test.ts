@@ -1,14 +1,12 @@
 /** Servers on disks that count their room in an odd way: with a quota, and with blocks of two sizes. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { diskSpace } from "../../src/adapters/storage/files/disk-space.ts";
 import { Exit } from "../../src/core/base/errors.ts";
 import { bytesOf, fails, putText, startCluster, textOf } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(canLosePower)("the size of a disk and its free space are those that df shows", async () => {
   await using disks = new PowerDisks();

@@ -1,5 +1,5 @@
 /** The stores of the servers lose power at many moments. They keep what was acknowledged, and nothing is half written. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
@@ -20,8 +20,6 @@ import { fileOf, queryOf } from "../adapters/conformance/super-store.ts";
 import { LONG } from "../support/long.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 /** Every moment keeps and reads all that is stored. So time and memory grow with the square of this number. */

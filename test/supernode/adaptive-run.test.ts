@@ -7,7 +7,7 @@
  * configuration needs the quorums of both.
  */
 
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import type { QuorumSize } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
 import { ADAPTIVE_CALM_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
@@ -18,7 +18,6 @@ import { QuorumController } from "../../src/supernode/rebalancing/quorum-control
 import { SlowedCluster } from "../core/routing/slowed-cluster.ts";
 import { LONG } from "../support/long.ts";
 
-setDefaultTimeout(1_800_000);
 beforeAll(async () => warmUpChecksums(64));
 
 const N = 3;

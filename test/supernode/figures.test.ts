@@ -11,7 +11,7 @@ import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../support/long.ts";
 
-beforeAll(() => warmUpChecksums(8), 60_000);
+beforeAll(() => warmUpChecksums(8));
 
 const LARGE_BYTES = 4 * 4096;
 

@@ -1,5 +1,5 @@
 /** The assembled SuperNode with real sockets, real SQLite and real DataNodes, in one process. */
-import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
@@ -22,8 +22,6 @@ import { until } from "../support/patience.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { EVERYTHING, refusal } from "./scripted-cluster.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const runtime = realRuntime("quiet");
 const host = "127.0.0.1";
@@ -133,7 +131,7 @@ test("a SuperNode admits real DataNodes, lists their files, and loses nothing in
     version: 1,
     checksum: checksumOf(Buffer.from("x".repeat(9))),
   });
-}, 30_000);
+});
 
 test("a SuperNode that was started with a wrong directory does not list its files as those of the cluster before", async () => {
   const first = await superNode({ dataDir: directory(), quorum: parseQuorumSpec("n=1,w=1,r=1") });
@@ -147,7 +145,7 @@ test("a SuperNode that was started with a wrong directory does not list its file
   expect(await refusal(Array.fromAsync(client.list("/")))).toMatch(
     new RegExp(`^CLUSTER_UNREACHABLE: no SuperNode answers .*not to ${first.clusterId}. Was it started with an empty or wrong`),
   );
-}, 30_000);
+});
 
 test("the map has the addresses that servers advertise, not those on which they listen", async () => {
   const supernode = await superNode({ dataDir: directory(), advertise: "super.example:17000" });

@@ -320,6 +320,6 @@ export function controlTimeoutConformance(name: string, makeWorld: () => Control
       const lateMs = world.runtime.clock.monotonicMs() - startMs - CONTROL_CALL_MS;
       expect(lateMs).toBeWithin(-50, atOnceMs(world, 500, 60_000));
       world.close();
-    }, 120_000);
+    });
   });
 }

@@ -1,4 +1,4 @@
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
@@ -6,8 +6,6 @@ import { codeOf } from "../../../src/core/base/errors.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, ballotOf, writes } from "../conformance/node-writes.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const temporary = temporaryDirs();
 

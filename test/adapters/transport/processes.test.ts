@@ -1,6 +1,6 @@
 /** Sessions to a process that is killed, restarted, stopped and continued. */
 
-import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { WebSocketSessionDialer } from "../../../src/adapters/transport/http/web-socket-session.ts";
@@ -10,8 +10,6 @@ import type { Session } from "../../../src/core/ports.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
 import { readOf, TestCounter } from "../conformance/session.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 /** A time-out for calls that must end sooner. */
 const LONG_MS = 60_000;

@@ -1,5 +1,5 @@
 /** `qdfs provision FILE`, with --dry-run, --yes and --export. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
@@ -13,8 +13,6 @@ import { inOrder } from "../../../src/frontends/iam/users/changes.ts";
 import { has, rule, stored, storedEarlier } from "../../frontends/iam/oidc/policies.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const EVERYTHING = readFileSync(join(import.meta.dir, "everything.toml"), "utf8");
 const anna = (fields = "") => `[users.anna]\nsecret-key-env = "ANNA_SECRET"\n${fields}\n`;

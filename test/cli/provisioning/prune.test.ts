@@ -1,5 +1,5 @@
 /** What becomes of the lines that a provisioning file drops, with and without `prune`. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { type ApplyOptions, applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
@@ -19,8 +19,6 @@ import {
 import { provisionDrift } from "../../../src/host/provisioning/compare.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const KEY = { accessKey: "key", secretKey: SECRETS.KEY_SECRET };
 const anna = (more = {}) => ({ anna: { "secret-key-env": "ANNA_SECRET", ...more } });

@@ -2,7 +2,7 @@
  * A file with `prune` is edited at random, and applied by the command or a restart. In between, the machine is lost and restored.
  * Real requests must then get the rights of a new store with the last file. QDFS_FUZZ_SEED selects other histories.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
@@ -14,8 +14,6 @@ import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { BUCKETS, EditedFile } from "./edited-file.ts";
 import { startProvisioned } from "./store.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const FIRST_SEED = Number(process.env.QDFS_FUZZ_SEED ?? 1);
 const SEEDS = Array.from({ length: LONG ? 8 : 1 }, (_, index) => FIRST_SEED + index);

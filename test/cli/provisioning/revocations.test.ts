@@ -1,15 +1,12 @@
 /** A file neither undoes a revocation silently, nor seems to make one that it does not make. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { type ApplyOptions, applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { parseSource } from "../../../src/cli/provisioning/source.ts";
 import { provisionProblems } from "../../../src/frontends/buckets/provision-record.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { stillDeclared } from "../../../src/frontends/iam/users/still-declared.ts";
-import { PATIENCE_MS } from "../../support/harness.ts";
 import { ANNA, SECRETS, startProvisioned } from "./store.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 type Store = Awaited<ReturnType<typeof startProvisioned>>;
 const user = (name: string, more = "") => `[users.${name}]\nsecret-key-env = "ANNA_SECRET"\n${more}\n`;

@@ -1,11 +1,9 @@
 /** A file that a store first applies after its restore does not bring back the keys that the saved store had revoked. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
 import { recordAdoption } from "../../../src/host/backup/restore/take-over.ts";
 import { LONG } from "../../support/long.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
-
-setDefaultTimeout(600_000);
 
 const keyOf = (accessKey: string) => ({ accessKey, secretKey: SECRETS.KEY_SECRET });
 const user = (name: string, variable = "KEY_SECRET") => `[users.${name}]\nsecret-key-env = "${variable}"\nenabled = true\n`;

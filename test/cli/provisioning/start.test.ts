@@ -1,5 +1,5 @@
 /** The provisioning file of a server: restarts, several machines, bad files and restores. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { applyProvisionFile } from "../../../src/cli/serve/up-provision.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { PROVISIONED, USERS } from "../../../src/core/base/register-name.ts";
@@ -19,8 +19,6 @@ import { provisionDrift } from "../../../src/host/provisioning/compare.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
 import { LONG } from "../../support/long.ts";
 import { ANNA, BERT, SECRETS, startProvisioned } from "./store.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const file = (quota = "1GiB", more = "") => `
 [buckets.abc]

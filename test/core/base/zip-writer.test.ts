@@ -31,30 +31,26 @@ test("an archive that contains another one has a single end record, so it does n
   expect(unzip(outer, 2 ** 20).get("inner.zip")).toEqual(inner);
 });
 
-test.if(LONG)(
-  "Python reads an archive whose sizes, offsets and number of entries need ZIP64",
-  async () => {
-    using dir = scratch();
-    const zeros = Buffer.alloc(2 ** 26);
-    const large = { ...entry("large", ""), sizeBytes: 65 * zeros.length, content: Array.from({ length: 65 }, () => zeros) };
-    const small = Array.from({ length: 66_000 }, (_, index) => entry(`small/${index}`, `${index}`));
-    const path = join(dir.path, "test.zip");
-    const file = openSync(path, "w");
-    let at = 0;
-    for await (const piece of zipStream([large, ...small], 2 ** 25)) {
-      // The zeros stay holes in the file.
-      for (let from = 0; from < piece.length; from += 2_048) {
-        const part = piece.subarray(from, from + 2_048);
-        if (!zeros.subarray(0, part.length).equals(part)) writeSync(file, part, 0, part.length, at + from);
-      }
-      at += piece.length;
+test.if(LONG)("Python reads an archive whose sizes, offsets and number of entries need ZIP64", async () => {
+  using dir = scratch();
+  const zeros = Buffer.alloc(2 ** 26);
+  const large = { ...entry("large", ""), sizeBytes: 65 * zeros.length, content: Array.from({ length: 65 }, () => zeros) };
+  const small = Array.from({ length: 66_000 }, (_, index) => entry(`small/${index}`, `${index}`));
+  const path = join(dir.path, "test.zip");
+  const file = openSync(path, "w");
+  let at = 0;
+  for await (const piece of zipStream([large, ...small], 2 ** 25)) {
+    // The zeros stay holes in the file.
+    for (let from = 0; from < piece.length; from += 2_048) {
+      const part = piece.subarray(from, from + 2_048);
+      if (!zeros.subarray(0, part.length).equals(part)) writeSync(file, part, 0, part.length, at + from);
     }
-    closeSync(file);
-    const script = `import sys, zipfile
+    at += piece.length;
+  }
+  closeSync(file);
+  const script = `import sys, zipfile
 z = zipfile.ZipFile(sys.argv[1])
 print(z.testzip(), len(z.namelist()), z.getinfo("large").file_size, z.read("small/65999"), z.getinfo("small/0").date_time)`;
-    const { stdout, stderr } = Bun.spawnSync(["python3", "-c", script, path]);
-    expect(`${stdout}${stderr}`).toBe(`None 66001 ${large.sizeBytes} b'65999' (2024, 2, 29, 13, 14, 16)\n`);
-  },
-  300_000,
-);
+  const { stdout, stderr } = Bun.spawnSync(["python3", "-c", script, path]);
+  expect(`${stdout}${stderr}`).toBe(`None 66001 ${large.sizeBytes} b'65999' (2024, 2, 29, 13, 14, 16)\n`);
+});

@@ -2,7 +2,7 @@
  * Explores the models of the register, of several SuperNodes and of stripes. They are specifications, so the default run leaves
  * them out. The planted bugs (verify/sim) break the same rules in the code.
  */
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import type { Model } from "../../../src/tools/model-check.ts";
 import { MODELS } from "../../../src/tools/model-runs.ts";
 import { LONG } from "../../support/long.ts";
@@ -10,8 +10,6 @@ import { LONG } from "../../support/long.ts";
 const SEED = 1;
 const RUNS = 20;
 const WEAK_RUNS_MAX = 400;
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 describe.if(LONG).each(MODELS)("the model of $name", ({ file, sound, weak }) => {
   let model: Model;

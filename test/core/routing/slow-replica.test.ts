@@ -1,12 +1,10 @@
 /** How a slow DataNode affects strong reads. In virtual time, so the figures are the same in every run. */
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { HEDGE_RESERVE, HEDGE_SHARE } from "../../../src/core/routing/hedge-budget.ts";
 import { MEASURE_AGAIN_READS } from "../../../src/core/routing/replica-choice.ts";
 import { LONG } from "../../support/long.ts";
 import { SlowedCluster } from "./slowed-cluster.ts";
-
-setDefaultTimeout(600_000);
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 const QUORUMS = [{ n: 3, w: 2, r: 2 }, { n: 3, w: 3, r: 1 }, ...(LONG ? [{ n: 5, w: 3, r: 3 }] : [])];

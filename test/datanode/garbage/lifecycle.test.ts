@@ -58,7 +58,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
   expect(await until(codeFrom(client.versions("/b/gone/none")))).toBe("NOT_FOUND");
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
-}, 60_000);
+});
 
 /** One DataNode with the bucket /b, which has versioning and this rule. `runRound` spares a test the wait for the next round. */
 async function bucketWith(rule) {
@@ -144,24 +144,20 @@ test.if(LONG)("an old version that is current again is not discarded", async () 
   expect((await until(client.versions("/b/f"))).map(({ version }) => version)).toEqual([10]);
 });
 
-test.if(LONG)(
-  "a file with the highest name in its bucket does not stop the search",
-  async () => {
-    await warmUpChecksums(8);
-    const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
-    const client = await cluster.client();
-    const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
-    const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: HOUR_MS }];
-    await until(client.put(bucketName("/c"), new TextEncoder().encode(JSON.stringify({ lifecycle }))));
-    await until(client.put("/b/\u{10FFFF}x", BYTES));
-    await until(client.put("/c/f", BYTES));
-    cluster.skewClock(1, 2 * HOUR_MS);
-    await until(client.confirmClock(cluster.runtime.clock.wallMs()));
-    cluster.runtime.advance(HOUR_MS / 5);
-    expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
-  },
-  60_000,
-);
+test.if(LONG)("a file with the highest name in its bucket does not stop the search", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
+  const client = await cluster.client();
+  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: HOUR_MS }];
+  await until(client.put(bucketName("/c"), new TextEncoder().encode(JSON.stringify({ lifecycle }))));
+  await until(client.put("/b/\u{10FFFF}x", BYTES));
+  await until(client.put("/c/f", BYTES));
+  cluster.skewClock(1, 2 * HOUR_MS);
+  await until(client.confirmClock(cluster.runtime.clock.wallMs()));
+  cluster.runtime.advance(HOUR_MS / 5);
+  expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
+});
 
 test.if(LONG)("a rule that was removed discards nothing more", async () => {
   await warmUpChecksums(8);

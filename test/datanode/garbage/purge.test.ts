@@ -324,23 +324,19 @@ test("a bucket without a trash keeps nothing, but lets a reader finish", async (
   expect([chunks(), await trash(), cluster.fatal]).toEqual([6, [], []]);
 });
 
-test.if(LONG)(
-  "DataNodes find out by themselves that a bucket has no trash, and purge what it has kept",
-  async () => {
-    const { cluster, client, until, put, set, versions, trash, chunks } = await start();
-    await put("/idle/f", large(1), large(2));
-    await put("/idle/gone", large(3));
-    await until(client.remove("/idle/gone"));
-    cluster.runtime.advance(60_000);
-    for (const bucket of ["/idle", "/busy"]) await set(bucket, { hasNoTrash: true });
-    await put("/busy/f", SMALL, SMALL);
-    cluster.runtime.advance(20_000);
-    expect(await versions("/busy/f")).toEqual([2]);
-    cluster.runtime.advance(HOUR_MS / 5); // a round begins every ten minutes
-    expect([await versions("/idle/f"), chunks(), await trash()]).toEqual([[2], 6, []]);
-  },
-  60_000,
-);
+test.if(LONG)("DataNodes find out by themselves that a bucket has no trash, and purge what it has kept", async () => {
+  const { cluster, client, until, put, set, versions, trash, chunks } = await start();
+  await put("/idle/f", large(1), large(2));
+  await put("/idle/gone", large(3));
+  await until(client.remove("/idle/gone"));
+  cluster.runtime.advance(60_000);
+  for (const bucket of ["/idle", "/busy"]) await set(bucket, { hasNoTrash: true });
+  await put("/busy/f", SMALL, SMALL);
+  cluster.runtime.advance(20_000);
+  expect(await versions("/busy/f")).toEqual([2]);
+  cluster.runtime.advance(HOUR_MS / 5); // a round begins every ten minutes
+  expect([await versions("/idle/f"), chunks(), await trash()]).toEqual([[2], 6, []]);
+});
 
 test.if(LONG)("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
   const { cluster, client, until, put, set, versions } = await start();

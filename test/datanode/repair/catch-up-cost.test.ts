@@ -5,7 +5,7 @@
  *
  *   QDFS_CATCH_UP_COST=FILES,WRITES bun test --timeout 600000 test/datanode/repair/catch-up-cost.test.ts
  */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,8 +34,6 @@ import { RangeDigests } from "../../../src/datanode/repair/range-digests.ts";
 import { ANYONE } from "../../client/fakes.ts";
 import { joinRequest } from "../../supernode/scripted-cluster.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000);
 
 const FLAG = process.env.QDFS_CATCH_UP_COST;
 const [FILES = 0, WRITES = 0] = (FLAG ?? "5000,50").split(",").map(Number);
@@ -130,7 +128,7 @@ async function fill(): Promise<void> {
   }
 }
 
-beforeAll(fill, 600_000);
+beforeAll(fill);
 
 const runtime = realRuntime("warn");
 const network = new MemoryNetwork(

@@ -1,6 +1,6 @@
 /** Data that a disk lost without the protocol noticing is found by comparing replicas, fetched again, and reported. */
 
-import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
@@ -14,8 +14,6 @@ import { CatchUp } from "../../../src/datanode/repair/catch-up.ts";
 import { ballot } from "../../client/fakes.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
-
-setDefaultTimeout(600_000);
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

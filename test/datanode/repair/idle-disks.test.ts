@@ -1,5 +1,5 @@
 /** Outside its daily maintenance, an idle cluster leaves its disks alone. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
@@ -13,8 +13,6 @@ import { Scrub } from "../../../src/datanode/repair/scrub.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
-
-setDefaultTimeout(600_000);
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

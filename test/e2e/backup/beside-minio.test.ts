@@ -2,7 +2,7 @@
  * MinIO and qdfs get the same random users, policies and history. The store then passes through backups in directories and in
  * MinIO, from one machine to three and back, and must still answer as MinIO does. QDFS_FUZZ_SEED selects another history.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type CommandResult, run, runCommand } from "../../../src/tools/run-command.ts";
@@ -25,8 +25,6 @@ import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { ROOT_KEY as OTHER_ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { BUCKETS, RandomHistory } from "./random-history.ts";
-
-setDefaultTimeout(900_000);
 
 const SEED = Number(process.env.QDFS_FUZZ_SEED ?? 1);
 const newDir = temporaryDirs();

@@ -1,5 +1,5 @@
 /** Programs whose files refer to each other keep working during a backup, and must be able to use what it restores. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,8 +9,6 @@ import { ok } from "../../host/minio/answers.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { BEFORE_READING, openBusySite } from "./busy-site.ts";
-
-setDefaultTimeout(600_000);
 
 const newDir = temporaryDirs();
 

@@ -1,13 +1,11 @@
 /** Three months of backups to MinIO, with writers during every run. QDFS_FUZZ_SEED selects other writes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { ok, versionsIn } from "../../host/minio/answers.ts";
 import type { Access } from "../../host/minio/requests.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { BEFORE_READING, openBusySite } from "./busy-site.ts";
-
-setDefaultTimeout(1_200_000);
 
 const SEED = Number(process.env.QDFS_FUZZ_SEED ?? 1);
 const NIGHTS = 90;

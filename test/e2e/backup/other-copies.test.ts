@@ -1,14 +1,12 @@
 /** `sync`, `diff`, `user export` and `mirror` between two real servers: what they carry, and that they name the rest. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { connect } from "../../../src/client/connect.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ok } from "../../host/minio/answers.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const stack = new AsyncDisposableStack();
 const newDir = () => stack.use(scratch()).path;
@@ -33,7 +31,7 @@ beforeAll(async () => {
   if (!LONG) return;
   [home, office] = await Promise.all([openSite(), openSite()]);
   await home.qdfs("cluster", "add", "office", office.supernode);
-}, PATIENCE_MS);
+});
 afterAll(() => stack.disposeAsync());
 
 test.if(LONG)(

@@ -1,12 +1,10 @@
 /** A file that changes its bucket during a run, and one name of a target at two services. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { ok } from "../../host/minio/answers.ts";
-import { PATIENCE_MS } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { BEFORE_READING, openBusySite } from "./busy-site.ts";
 
-setDefaultTimeout(2 * PATIENCE_MS);
 const newDir = temporaryDirs();
 
 test.if(LONG)("a file that moves to a new bucket is restored, and a second service gets its own record", async () => {

@@ -1,12 +1,10 @@
 /** A DataNode's database lost a file, and nobody noticed. Comparing replicas finds the loss, restores the file and reports it. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { NODE_MIGRATIONS } from "../../../src/adapters/storage/datanode/node-schema.ts";
 import { Database, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { putText, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const LOST = "/lost";
 

@@ -3,7 +3,7 @@
  * appear.
  */
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
@@ -12,8 +12,6 @@ import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-clust
 import { bytesOf, countChanges, fails, makeTree, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 interface Replica {
   readonly node: string;

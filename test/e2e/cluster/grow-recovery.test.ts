@@ -1,5 +1,5 @@
 /** The SuperNode dies while partitions are moving to a new DataNode. It comes back, or its disk is lost. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
@@ -9,8 +9,6 @@ import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../..
 import { LONG } from "../../support/long.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const LARGE_BYTES = 9 * 1024 * 1024 + 5;
 const REBALANCED_MS = 300_000;

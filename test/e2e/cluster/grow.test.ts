@@ -1,13 +1,11 @@
 /** A cluster grows. The new DataNode gets its share of files, chunks and kept versions, even if servers die meanwhile. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const LARGE_BYTES = 23 * 1024 * 1024 + 5;
 const REBALANCED_MS = 300_000;

@@ -1,6 +1,6 @@
 /** A server starts only on a directory and in a cluster where it belongs. It does not change what it refuses. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
@@ -8,10 +8,8 @@ import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { CommandResult } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let cluster: LocalCluster;
 /** The data directory of dn-3, as it was when that node was stopped. */
@@ -24,7 +22,7 @@ beforeAll(async () => {
   stopped = join(cluster.dir, "stopped");
   cpSync(join(cluster.dir, "dn3"), stopped, { recursive: true });
   await node.start();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 /** Runs a server that must refuse to start, with a message and without a stack trace. */

@@ -2,13 +2,11 @@
  * The quorum of a running cluster changes under a checked load, while the SuperNode dies and DataNodes join. An adaptive quorum
  * changes by itself.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, fails, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const MOVED_MS = 300_000;
 

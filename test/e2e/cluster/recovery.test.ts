@@ -1,5 +1,5 @@
 /** The SuperNode's directory is lost, or restored from a backup. With the compiled executable on real processes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/catalogue-store.ts";
@@ -11,8 +11,6 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 /** Every row of a SuperNode's catalogue, tombstones included. No process may be using the directory. */
 function catalogueIn(dir: string): readonly CatalogueFile[] {

@@ -1,13 +1,11 @@
 /** The runbooks of docs/operations/runbooks.md, on machines in namespaces. Nobody pastes a token. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
+import { builtBinary, until } from "../../support/harness.ts";
 import { BUCKET, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 /** Kills the DataNode of one disk, and empties it. The machine must end a SuperNode there itself. Returns the other servers. */
 function failDisk(machine, { processes }, disk) {

@@ -2,7 +2,7 @@
  * A cluster shrinks: DataNodes are drained, given up as dead, or replaced while away, and a drain is cancelled. No acknowledged
  * write is lost.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
@@ -10,8 +10,6 @@ import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-clust
 import { fails, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { keepWorking } from "../growth.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const MOVED_MS = 300_000;
 

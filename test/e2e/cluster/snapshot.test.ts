@@ -1,14 +1,12 @@
 /** All disks of a cluster are restored from a snapshot that was not taken at a single moment. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterStatus } from "../../../src/tools/local-cluster.ts";
 import { putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RegisterLoad } from "../register-load.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(LONG)("a cluster whose disks were restored from a snapshot starts again, and says how old its data is", async () => {
   await using cluster = await startCluster();

@@ -1,6 +1,6 @@
 /** Several SuperNodes as real processes: keys, take-overs, a lost majority, and growing out of the release before. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,11 +14,9 @@ import { tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** The SuperNodes of a cluster, and a client that watches them. */
 class Members implements AsyncDisposable {

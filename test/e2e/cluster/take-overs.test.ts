@@ -1,5 +1,5 @@
 /** S3 tools and a webhook use a gateway, while the leader of three SuperNodes is killed, and the next one frozen. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../../src/client/connect.ts";
@@ -10,8 +10,6 @@ import { Receiver } from "../../frontends/s3/receiver.ts";
 import { bytesOf, makeTree, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(1_200_000); // for busy machines; Bun resets it after each file
 
 const RULES = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::index:webhook</Queue>
   <Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`;

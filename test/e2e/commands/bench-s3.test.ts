@@ -1,5 +1,5 @@
 /** `qdfs bench --s3` as people use it, against two gateways in this process. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
@@ -9,8 +9,6 @@ import { type BenchResult, errorsOf } from "../../../src/verify/bench/result.ts"
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 describe.if(LONG)("qdfs bench --s3", () => {
   let s3: ServedS3;

@@ -1,6 +1,6 @@
 /** `qdfs bench` as people and scripts use it. Only the mix `balanced` is a short test. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { HistogramLogReader } from "hdr-histogram-js";
@@ -14,7 +14,6 @@ import {
   fails,
   follow,
   isRunning,
-  PATIENCE_MS,
   putText,
   scratch,
   startCluster,
@@ -22,12 +21,10 @@ import {
 } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
-
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 async function bench(...args: readonly string[]): Promise<BenchResult> {

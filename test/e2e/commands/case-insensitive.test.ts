@@ -1,15 +1,13 @@
 /** `sync`, `get` and `backup` on a disk that ignores case. rclone makes one, with FUSE. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
-import { fails, PATIENCE_MS, putText, scratch, startCluster, until } from "../../support/harness.ts";
+import { fails, putText, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const runs = LONG && existsSync("/dev/fuse");
 if (LONG && !runs) console.warn("SKIPPED: a disk that ignores case needs /dev/fuse");
@@ -31,7 +29,7 @@ beforeAll(async () => {
   mount = Bun.spawn(["rclone", "mount", ...flags, below, disk], { env: process.env, stderr: "ignore" });
   endWithThisProcess(mount);
   await until(() => statSync(disk).dev !== statSync(below).dev, "rclone has mounted the disk");
-}, PATIENCE_MS);
+});
 
 afterAll(async () => {
   mount?.kill();

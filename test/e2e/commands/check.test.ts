@@ -1,5 +1,5 @@
 /** `qdfs bench --check` and `qdfs check` judge real runs, on a healthy cluster and on one whose DataNodes die and freeze. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
@@ -8,15 +8,13 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import type { Judgement } from "../../../src/verify/check/judge.ts";
-import { countChanges, fails, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
+import { countChanges, fails, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 async function checked(...args: readonly string[]): Promise<BenchResult> {

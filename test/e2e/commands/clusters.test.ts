@@ -1,11 +1,9 @@
 /** Clusters with names: `-c home`, `home:/path`, and a sync from one to the other. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "../../support/harness.ts";
+import { scratch, startCluster, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test.if(LONG)("a cluster is used by its name, and a sync goes from one to another", async () => {
   await using home = await startSmallCluster();

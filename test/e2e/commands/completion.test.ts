@@ -1,11 +1,9 @@
 /** What a shell offers after a tab. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { dirname } from "node:path";
-import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "../../support/harness.ts";
+import { scratch, startCluster, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test.if(LONG)("commands, flags, nodes and paths in the cluster are completed", async () => {
   await using cluster = await startCluster();

@@ -1,5 +1,5 @@
 /** What commands say when they empty the top directory or leave a bucket's settings behind. Their advice is run as printed. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -10,9 +10,7 @@ import { ifFound } from "../../../src/core/base/if-found.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { NOBODY } from "../../cli/run-cli.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
-
-setDefaultTimeout(PATIENCE_MS);
+import { scratch, startSmallCluster } from "../../support/harness.ts";
 
 const FILES = ["/.hidden/a", "/docs/team/b", "/photos/c"];
 /** With this default cluster, advice works only if it names its own cluster. */

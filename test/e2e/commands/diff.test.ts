@@ -1,17 +1,15 @@
 /** `qdfs diff`: what differs between files, versions and directories, local or in a cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { fails, PATIENCE_MS, putText, scratch, startSmallCluster } from "../../support/harness.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+import { fails, putText, scratch, startSmallCluster } from "../../support/harness.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startSmallCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 /** What a comparison prints that finds a difference. */

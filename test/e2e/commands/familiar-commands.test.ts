@@ -3,13 +3,11 @@
  * commands of rclone and mc are the commonest ones in their own documentation. The cluster is called `home`, as a remote or an
  * alias would be.
  */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
-
-setDefaultTimeout(PATIENCE_MS);
+import { scratch, startSmallCluster } from "../../support/harness.ts";
 
 const files = scratch();
 let cluster: LocalCluster;

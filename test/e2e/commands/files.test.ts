@@ -1,6 +1,6 @@
 /** What the commands for files say and do when something is not as the user thought, with the compiled executable. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
   lstatSync,
   mkdirSync,
@@ -20,7 +20,6 @@ import {
   bytesOf,
   fails,
   makeTree,
-  PATIENCE_MS,
   putText,
   scratch,
   startSmallCluster,
@@ -30,14 +29,12 @@ import {
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
-
 const MIB = 2 ** 20;
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startSmallCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 /** Puts files below a directory, side by side. Each contains its name. */
@@ -271,7 +268,7 @@ describe("get where it cannot write", () => {
     using dir = scratch();
     for (let index = 0; index < 64; index++) writeFileSync(join(dir.path, `${index}`), bytesOf(16 * 1024, index));
     await cluster.ok(["put", "-r", dir.path, "/64"]);
-  }, PATIENCE_MS);
+  });
 
   test("ends at the first file for which there is no space, and says that a disk is read-only", async () => {
     await onSmallDisk(256 * 1024, async ({ path: disk }) => {

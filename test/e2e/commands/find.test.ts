@@ -1,8 +1,6 @@
 /** `qdfs find` and `qdfs tree` */
-import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MS, startSmallCluster } from "../../support/harness.ts";
-
-setDefaultTimeout(PATIENCE_MS);
+import { expect, test } from "bun:test";
+import { startSmallCluster } from "../../support/harness.ts";
 
 test("files are found by name, size, age, type and version, and shown as a tree", async () => {
   await using cluster = await startSmallCluster();

@@ -1,15 +1,13 @@
 /** The commands that a new user types first, word for word. They use default ports, so they run in a network namespace. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
 import { block } from "../../install/shell.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const env = withAdminPath({ PATH: process.env.PATH });
 

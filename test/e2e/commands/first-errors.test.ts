@@ -1,10 +1,8 @@
 /** A new user who follows the advice of the first errors gets a working cluster. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, until } from "../../support/harness.ts";
+import { builtBinary, fails, putText, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test.if(LONG)("a command on a terminal says why it waits, and succeeds once the cluster is ready", async () => {
   await using cluster = await startCluster({ nodes: 0, wait: false });

@@ -1,5 +1,5 @@
 /** The commands for files give the same results directly and with --grpc. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
   chmodSync,
   lstatSync,
@@ -16,12 +16,10 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { runCli } from "../../cli/run-cli.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, putText, startCluster, textOf } from "../../support/harness.ts";
+import { builtBinary, bytesOf, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** With one DataNode, the number of replicas that have confirmed a change is the same in every run. */
 const ONE_NODE = { nodes: 1, quorum: "n=1" };
@@ -40,7 +38,7 @@ beforeAll(async () => {
   for (const name of namesIn(source)) lutimesSync(join(source, name), 1e9, name === "sub/nothing" ? 0 : 1e9 + 1 / 64);
   for (const way of ["way1", "way2"]) mkdirSync(join(local, way));
   cluster = await startCluster(ONE_NODE);
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 function namesIn(root: string): string[] {

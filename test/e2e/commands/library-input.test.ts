@@ -1,12 +1,10 @@
 /** What plain JavaScript can pass to the library, which no type checker has seen. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Readable } from "node:stream";
 import { connect } from "../../../src/library.ts";
 import { NOBODY } from "../../cli/run-cli.ts";
-import { PATIENCE_MS, startSmallCluster } from "../../support/harness.ts";
+import { startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test("connect refuses an address in the wrong place, instead of using the default one", async () => {
   const before = process.env.QDFS_SUPERNODE;

@@ -1,12 +1,10 @@
 /** S3 clients may store any name. Every command works with names that nobody can type, or that no local disk can hold. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { fails, PATIENCE_MS, putText, scratch, startSmallCluster, textOf } from "../../support/harness.ts";
+import { fails, putText, scratch, startSmallCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** In the order of a listing. */
 const LOCAL = ["/b/a/\ttab", "/b/a/ blank ", "/b/a/cafe\u0301", "/b/a/caf\u00e9"];

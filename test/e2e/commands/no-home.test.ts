@@ -1,10 +1,8 @@
 /** Containers often run as a user with neither HOME nor an entry in /etc/passwd. */
-import { expect, setDefaultTimeout, test } from "bun:test";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { expect, test } from "bun:test";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const AS_STRANGER = ["unshare", "--map-user=54321", "--map-group=54321", "--"];
 const canRun = Bun.which("unshare") !== null && Bun.spawnSync([...AS_STRANGER, "true"]).success;

@@ -1,12 +1,10 @@
 /** Every command keeps the promises of --json and -q. A new command must be added to one of the two tables. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../../src/cli/entry/verbs.ts";
-import { PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
+import { putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** They run in this order. DIR is a local directory, and HTTP the address of a server. A number is the exit code. */
 const LINES = [

@@ -1,17 +1,15 @@
 /** Old versions: `--at`, whole directories that are restored, and single versions that are deleted. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startSmallCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 const put = (path: string, text: string) => cluster.ok(["put", "-", path], { stdin: Buffer.from(text) });

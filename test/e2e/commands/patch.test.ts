@@ -1,5 +1,5 @@
 /** A version of kept and new chunks, written with a token for one directory, and read in every way that there is. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, connect } from "../../../src/client/connect.ts";
@@ -8,13 +8,11 @@ import { MIB } from "../../../src/core/limits.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { bytesOf, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
+import { bytesOf, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const PATH = "/disks/vm/image";
 let cluster: LocalCluster;

@@ -1,19 +1,17 @@
 /** Provisioning files with the executable: a server, the command, three machines, a rollback, and MinIO as the reference. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const ANNA = { accessKey: "anna", secretKey: "secret-of-anna" };
 const SECRETS = { ANNA_SECRET: ANNA.secretKey };

@@ -1,5 +1,5 @@
 /** Moves with the commands, and beside the servers and clients of the release that knows no claims (P47). */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { storeLevelOf } from "../../../src/core/cluster/levels/store-level.ts";
@@ -10,7 +10,6 @@ import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 restoreStepsAfterEach();
 
 test.if(LONG)("of two `qdfs mv` of one file, one wins; `qdfs stat` shows the owner, which has moved along", async () => {

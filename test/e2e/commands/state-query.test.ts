@@ -1,13 +1,11 @@
 /** What commands and gRPC say about a DataNode that died before some of its files were written. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { symlinkSync, writeFileSync } from "node:fs";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { PlainFiles } from "../../frontends/files-service/plain-files.ts";
-import { PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
+import { putText, scratch, startCluster } from "../../support/harness.ts";
 import { onTerminal } from "../../support/on-terminal.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let cluster: LocalCluster;
 beforeAll(async () => {
@@ -15,7 +13,7 @@ beforeAll(async () => {
   await cluster.nodes[2]?.stop();
   await putText(cluster, "/after", "x");
   await cluster.waitFor(({ nodes }) => nodes[2]?.state === "down");
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 test("ls --node lists what a DataNode should hold, and says what it has not confirmed", async () => {

@@ -1,5 +1,5 @@
 /** `qdfs sync` on real processes: it copies what has changed, and deletes only when it is told to. */
-import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import {
   chmodSync,
   existsSync,
@@ -14,15 +14,13 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startSmallCluster();
-}, PATIENCE_MS);
+});
 afterEach(() => cluster.run(["rm", "-r", "/t"]));
 afterAll(() => cluster?.stop());
 

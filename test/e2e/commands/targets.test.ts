@@ -1,6 +1,6 @@
 /** Where put, get, cp and mv write, and what they must leave alone. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Client, connect } from "../../../src/client/connect.ts";
@@ -8,16 +8,14 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { joined } from "../../../src/host/local/local-source.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, fails, PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+import { builtBinary, fails, scratch, startSmallCluster } from "../../support/harness.ts";
 
 let cluster: LocalCluster;
 let client: Client;
 beforeAll(async () => {
   cluster = await startSmallCluster();
   client = await connect({ addresses: [cluster.address] });
-}, PATIENCE_MS);
+});
 afterAll(async () => {
   await client?.close();
   await cluster?.stop();

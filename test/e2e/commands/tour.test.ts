@@ -1,19 +1,17 @@
 /** What a user does on the first day, with the compiled executable on real processes. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+import { bytesOf, fails, makeTree, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 interface Row {

@@ -1,5 +1,5 @@
 /** A tree comes back as it was: empty directories, symbolic links, modes and times. On real processes. */
-import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import {
   chmodSync,
   existsSync,
@@ -15,15 +15,13 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startSmallCluster } from "../../support/harness.ts";
+import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startSmallCluster();
-}, PATIENCE_MS);
+});
 afterEach(() => cluster.run(["rm", "-r", "/t"]));
 afterAll(() => cluster?.stop());
 

@@ -1,6 +1,6 @@
 /** Servers and commands on machines that are not as the manual expects them. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -8,11 +8,9 @@ import { connect as connectClient } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
+import { builtBinary, bytesOf, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test.if(LONG)("a secure cluster starts in any order, on volumes that are not quite empty, and uses no proxy", async () => {
   let proxied = 0;

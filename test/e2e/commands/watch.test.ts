@@ -1,14 +1,12 @@
 /** `qdfs watch` on real processes, while clients write and everything is killed in turn. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { builtBinary, fails, follow, putText, startCluster, startSmallCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { expectAllInOrder, SteadyWriters } from "../steady-writers.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 interface Line {
   readonly path?: string;

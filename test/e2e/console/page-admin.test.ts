@@ -1,5 +1,5 @@
 /** The web console's views for buckets, users and connecting, in a real browser. QDFS_SCREENSHOTS names a folder for pictures. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { provisionAtStart } from "../../../src/cli/provisioning/at-start.ts";
 import { recordBackupRun } from "../../../src/frontends/buckets/backup-runs.ts";
@@ -8,8 +8,6 @@ import { addServiceAccount, ensureRootUser, ROOT_USER } from "../../../src/front
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const DESKTOP = { width: 1366, colours: "light" } as const;
 const PHONE = { width: 390, colours: "dark" } as const;

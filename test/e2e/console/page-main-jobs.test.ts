@@ -1,5 +1,5 @@
 /** The main jobs of the web console, in Chromium and in Firefox. Each test builds on what the first one has created. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
@@ -8,8 +8,6 @@ import { findBrowser, flawsOf, isTooWide, TestBrowser } from "../../frontends/co
 import { ROOT_KEY, SharedConsole } from "../../frontends/console/shared-console.ts";
 import { bytesOf, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000);
 
 for (const engine of ["Chromium", "Firefox"] as const)
   describe.if(LONG && findBrowser(engine) !== undefined)(`the web console in ${engine}`, () => {

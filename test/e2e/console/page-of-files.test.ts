@@ -1,5 +1,5 @@
 /** The file browser of the web console, in a real browser. */
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
@@ -9,8 +9,6 @@ import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/consol
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { bytesOf, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000);
 
 const SCRIPT = '<script>localStorage.setItem("ran", "yes")</script>';
 const PDF = `%PDF-1.1

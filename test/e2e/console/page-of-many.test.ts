@@ -1,5 +1,5 @@
 /** The page of a large cluster, with a real SuperNode and a real browser. Only the DataNodes are simulated. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { LocalCluster } from "../../../src/tools/local-cluster.ts";
@@ -7,8 +7,6 @@ import { BROWSER, TestBrowser } from "../../frontends/console/browser.ts";
 import { fillCatalogue, SimulatedFleet } from "../../frontends/console/fleet.ts";
 import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const NODES = 50;
 const FILES = 1_000_000;
@@ -46,7 +44,7 @@ describe.if(LONG && BROWSER !== undefined)(`the page of ${NODES} DataNodes and $
     fleet = await SimulatedFleet.join(cluster.supernode.ready.grpc, NODES);
     await cluster.waitFor(({ state, files }) => state === "ok" && files === FILES, PATIENCE_MS);
     browser = await TestBrowser.start();
-  }, PATIENCE_MS);
+  });
   afterAll(async () => {
     await browser?.[Symbol.asyncDispose]();
     fleet?.[Symbol.dispose]();

@@ -64,5 +64,4 @@ test.if(LONG && BROWSER !== undefined)(
     await page.getByText("revoked today").waitFor();
     expect(await tryKey(endpoint, session)).toBe("InvalidToken");
   },
-  300_000,
 );

@@ -1,12 +1,10 @@
 /** A user signs in to the web console in a real browser, through a reverse proxy that serves it under a sub-path. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { FAILURES_PER_KEY } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
 import { setUserEnabled } from "../../../src/frontends/iam/users/changes.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(300_000);
 
 const PREFIX = "/tools/qdfs";
 

@@ -1,5 +1,5 @@
 /** The page of the servers, in a real browser. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
@@ -13,8 +13,6 @@ import { ServedS3 } from "../../frontends/s3/served.ts";
 import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const VIEWS = [
   "",

@@ -1,5 +1,5 @@
 /** The setting of automatic purging through starts, upgrades and rollbacks, and its effect on real disks. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
@@ -10,8 +10,6 @@ import { LONG } from "../../support/long.ts";
 import { RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
-
-setDefaultTimeout(600_000);
 
 const OFF = "--auto-purge off";
 

@@ -1,5 +1,5 @@
 /** `qdfs compact` on a directory of 0.4.0, and a real disk that runs out of inodes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { existsSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,8 +10,6 @@ import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
-
-setDefaultTimeout(600_000);
 
 const findingOf = async (server, wanted: string) => (await server.json("doctor")).findings.find(({ kind }) => kind === wanted);
 

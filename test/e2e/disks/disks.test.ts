@@ -1,15 +1,13 @@
 /** One command serves all disks of a server. If a disk fails, only its own DataNode ends. */
-import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, beforeEach, expect, test } from "bun:test";
 import { closeSync, cpSync, ftruncateSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { ReadyLine } from "../../../src/host/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, fails, isRunning, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000);
 
 const DISK_BYTES = 400 * 2 ** 20;
 
@@ -17,11 +15,11 @@ let cluster: LocalCluster;
 let server: ServerProcess;
 beforeEach(async () => {
   cluster = await startCluster({ nodes: 0, wait: false });
-}, PATIENCE_MS);
+});
 afterEach(async () => {
   await server?.stop("SIGTERM"); // only then its DataNodes have ended, too
   await cluster?.stop();
-}, PATIENCE_MS);
+});
 
 /** Every line with which the command has reported a ready DataNode so far. */
 function readyLines(): ReadyLine[] {

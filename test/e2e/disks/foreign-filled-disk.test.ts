@@ -1,13 +1,11 @@
 /** Another program has taken the last byte of the disk that all servers use, and takes whatever becomes free. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { appendFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const MIB = 2 ** 20;
 

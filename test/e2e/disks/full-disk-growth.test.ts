@@ -2,7 +2,7 @@
  * A new DataNode's disk fills up while partitions are copied to it. This is reported, nothing is lost, and copying resumes once
  * there is room.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { treeOf } from "../../../src/tools/file-trees.ts";
@@ -11,8 +11,6 @@ import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../..
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { keepWorking, rebalanced } from "../growth.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const DISK_BYTES = 1024 ** 3;
 const LARGE_BYTES = 6 * 1024 * 1024;

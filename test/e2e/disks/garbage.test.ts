@@ -1,12 +1,10 @@
 /** Deleted files are erased, unreferenced chunks are collected, and neither comes back (P14, P22). On real processes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
+import { bytesOf, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const SOON = ["--tombstone-grace", "1s", "--orphan-age", "1s"];
 const LARGE_BYTES = 5 * 1024 * 1024;

@@ -1,12 +1,10 @@
 /** `qdfs purge` and `qdfs bucket set --trash`, on real processes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bytesOf, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const MIB = 2 ** 20;
 

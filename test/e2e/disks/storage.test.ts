@@ -1,15 +1,13 @@
 /** Six DataNodes go from copies to 4+2 and back. Between, they lose shards, grow and shrink. The tests build on each other. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readdirSync, rmSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, PATIENCE_MS, startCluster } from "../../support/harness.ts";
+import { bytesOf, fails, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const BYTES = bytesOf(16 * MIB);
 let cluster: LocalCluster;

@@ -1,13 +1,11 @@
 /** Real DataNodes on file systems of unequal size. Mounting them needs root. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { mountSmallDisk } from "../../../src/verify/chaos/processes/small-disk.ts";
-import { bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
+import { bytesOf, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const MIB = 2 ** 20;
 /** What each disk offers above the reserve. */

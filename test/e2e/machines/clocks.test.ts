@@ -1,15 +1,13 @@
 /** Servers whose wall clocks are wrong by years. The clocks of TLS are wrong, too (wrong-clock.c). */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
-import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_3_0, RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { WrongClock } from "../wrong-clock.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 const YEAR_S = 365 * 24 * 3_600;
 const compiler = process.platform === "linux" ? Bun.which("cc") : null;

@@ -1,16 +1,14 @@
 /** Lost SuperNodes, retired machines and new addresses (docs/operations/runbooks.md), on machines in namespaces. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
-import { PATIENCE_MS, until } from "../../support/harness.ts";
+import { until } from "../../support/harness.ts";
 import { RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 const readJson = (machine, path) => JSON.parse(readFileSync(join(machine.disks, path), "utf8"));
 const nodeOn = (machine, disk) => `dn-${readJson(machine, `${disk}/dn1/identity.json`).node}`;

@@ -1,5 +1,5 @@
 /** One machine as a service for others: `qdfs up --host` and `qdfs server`, with real processes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -10,12 +10,10 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 import { freePorts } from "../typed.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** On Linux, all of 127/8 is this machine. So this address can play that of the network. */
 const OUTSIDE = process.platform === "linux" ? "127.0.0.2" : "127.0.0.1";

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from "node:path";
 import { SALVAGE_RUNBOOK } from "../../../src/core/cluster/map/salvage.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 
@@ -65,47 +65,39 @@ for (const [kind, flags] of [
   ["an open", []],
   ["a secure", ["--secure"]],
 ] as const)
-  test.if(LONG)(
-    `${kind} store refuses what it cannot authorize, and its remaining files are salvaged`,
-    async () => {
-      using home = scratch();
-      const left = await loseDisks(home.path, flags);
-      expect(left.length).toBeWithin(1, FILES);
-      await using server = await startServer(home.path, ["data", "--nodes", "1", ...flags]);
-      await until(
-        async () => (await server.run("remove", "--dead", "dn-2", "--accept-loss")).stderr.includes(SALVAGE_RUNBOOK),
-        "the refusal names the runbook",
-      );
-      expect((await server.run("doctor")).stdout).toContain(SALVAGE_RUNBOOK);
-      expect((await fetch(`${server.endpoint}/minio/health/live`)).status).toBe(200);
-      for (const answer of await Promise.all([server.get(`${left[0]}`, USER), fetch(`${server.endpoint}/photos/${left[0]}`)]))
-        expect([answer.status, await answer.text()]).toEqual([503, expect.stringContaining("Salvage a cluster")]);
-
-      expect((await server.run("get", "-r", "--consistency", "eventual", "/", "salvaged")).stderr).toContain(SALVAGE_RUNBOOK);
-      const salvaged = join(home.path, "salvaged", "photos");
-      expect(readdirSync(salvaged).sort()).toEqual(left.toSorted());
-      for (const name of left) expect(readFileSync(join(salvaged, name), "utf8")).toBe(name);
-      await server[Symbol.asyncDispose]();
-      expect(server.child.exitCode).toBe(0);
-
-      await using fresh = await startServer(home.path, ["new", ...flags]);
-      expect(await fresh.run("sync", "salvaged", "qdfs:/")).toMatchObject({ exit: 0 });
-      for (const name of left) expect(await (await fresh.get(name, ROOT)).text()).toBe(name);
-    },
-    PATIENCE_MS,
-  );
-
-test.if(LONG)(
-  "S3 opens by itself if the missing DataNodes were only late",
-  async () => {
+  test.if(LONG)(`${kind} store refuses what it cannot authorize, and its remaining files are salvaged`, async () => {
     using home = scratch();
-    await loseDisks(home.path, []);
-    await using server = await startServer(home.path, ["data", "--nodes", "1"]);
-    await using late = new AsyncDisposableStack();
-    for (const name of LOST) late.use(spawn(home.path, ["datanode", "--data", name, "--port", "0"], server.env));
-    await until(() => server.rows.length > 1, "S3 opens");
-    expect(server.rows.map(({ event }) => event)).toEqual(["waiting", "ready"]);
-    await until(async () => (await server.get("0", USER)).ok, "the user can read again");
-  },
-  PATIENCE_MS,
-);
+    const left = await loseDisks(home.path, flags);
+    expect(left.length).toBeWithin(1, FILES);
+    await using server = await startServer(home.path, ["data", "--nodes", "1", ...flags]);
+    await until(
+      async () => (await server.run("remove", "--dead", "dn-2", "--accept-loss")).stderr.includes(SALVAGE_RUNBOOK),
+      "the refusal names the runbook",
+    );
+    expect((await server.run("doctor")).stdout).toContain(SALVAGE_RUNBOOK);
+    expect((await fetch(`${server.endpoint}/minio/health/live`)).status).toBe(200);
+    for (const answer of await Promise.all([server.get(`${left[0]}`, USER), fetch(`${server.endpoint}/photos/${left[0]}`)]))
+      expect([answer.status, await answer.text()]).toEqual([503, expect.stringContaining("Salvage a cluster")]);
+
+    expect((await server.run("get", "-r", "--consistency", "eventual", "/", "salvaged")).stderr).toContain(SALVAGE_RUNBOOK);
+    const salvaged = join(home.path, "salvaged", "photos");
+    expect(readdirSync(salvaged).sort()).toEqual(left.toSorted());
+    for (const name of left) expect(readFileSync(join(salvaged, name), "utf8")).toBe(name);
+    await server[Symbol.asyncDispose]();
+    expect(server.child.exitCode).toBe(0);
+
+    await using fresh = await startServer(home.path, ["new", ...flags]);
+    expect(await fresh.run("sync", "salvaged", "qdfs:/")).toMatchObject({ exit: 0 });
+    for (const name of left) expect(await (await fresh.get(name, ROOT)).text()).toBe(name);
+  });
+
+test.if(LONG)("S3 opens by itself if the missing DataNodes were only late", async () => {
+  using home = scratch();
+  await loseDisks(home.path, []);
+  await using server = await startServer(home.path, ["data", "--nodes", "1"]);
+  await using late = new AsyncDisposableStack();
+  for (const name of LOST) late.use(spawn(home.path, ["datanode", "--data", name, "--port", "0"], server.env));
+  await until(() => server.rows.length > 1, "S3 opens");
+  expect(server.rows.map(({ event }) => event)).toEqual(["waiting", "ready"]);
+  await until(async () => (await server.get("0", USER)).ok, "the user can read again");
+});

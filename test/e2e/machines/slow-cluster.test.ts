@@ -1,5 +1,5 @@
 /** A cluster whose disks, CPUs or links are overloaded answers slowly, but fails no request. The client does not retry. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
@@ -9,8 +9,6 @@ import { run } from "../../../src/tools/run-command.ts";
 import { bytesOf, scratch } from "../../support/harness.ts";
 import { BUCKET, presign, untilSettled } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(600_000);
 
 const OBJECTS = 16;
 

@@ -1,11 +1,9 @@
 /** What a later start of `qdfs up` takes from its data directory. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** Starts the cluster, stops it as soon as it serves, and returns all that it has said. */
 async function startOnce(home: string, flags: readonly string[], env = {}): Promise<string> {

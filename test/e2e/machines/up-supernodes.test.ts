@@ -1,15 +1,13 @@
 /** `qdfs up --supernodes 3`, and what an operator sees of them. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(4 * PATIENCE_MS);
 
 async function up(home: string, ...flags: string[]) {
   const args = [builtBinary(), "up", "--port", "0", "--nodes", "1", "--data", join(home, "data"), "--json", ...flags];

@@ -1,13 +1,11 @@
 /** `qdfs up` starts again with data that somebody has changed meanwhile. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** Other tests use ports from 20,000. */
 const PORT = 17_000 + 300 * (process.pid % 8);

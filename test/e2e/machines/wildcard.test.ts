@@ -1,9 +1,7 @@
 /** Servers on 0.0.0.0, in a network namespace of their own. Needs root or user namespaces. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
-
-setDefaultTimeout(PATIENCE_MS);
+import { builtBinary, scratch } from "../../support/harness.ts";
 
 const IN_ITS_OWN = ["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec"];
 const NETWORK = `ip link set lo up; ip link add name va type veth peer name vb; ip link set va up; ip link set vb up

@@ -1,10 +1,8 @@
 /** Runs the commands of the pages for contributors, exactly as they are written there. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(LONG)("docs/internals/testing.md works for a developer", async () => {
   await using guide = await TypedDocument.open("docs/internals/testing.md");

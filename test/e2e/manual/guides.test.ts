@@ -1,5 +1,5 @@
 /** Runs the commands of docs/guides, exactly as they are written there. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { canMount } from "../../frontends/mount/harness.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
@@ -7,8 +7,6 @@ import { Receiver } from "../../frontends/s3/receiver.ts";
 import { until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", async () => {
   await using guide = await TypedDocument.open("docs/guides/files.md");

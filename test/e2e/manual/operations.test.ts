@@ -1,12 +1,10 @@
 /** Runs the commands of the pages on running a cluster, exactly as they are written there. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Collector } from "../../adapters/telemetry/collector.ts";
 import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(LONG)(
   "docs/operations/separate-servers.md makes a secure cluster of three machines, which goes on without the first",

@@ -1,5 +1,5 @@
 /** Types README.md and the page of experiments into one shell, with their default ports and their background jobs. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
@@ -11,8 +11,6 @@ import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { expectTranscript } from "../../support/transcript.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
-
-setDefaultTimeout(900_000);
 
 const README = "README.md";
 const EXPERIMENTS = "docs/start/experiments.md";

@@ -1,10 +1,8 @@
 /** Runs the commands of the pages on users, security, encryption and auditing, exactly as they are written there. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test("docs/operations/security.md works for an administrator", async () => {
   await using guide = await TypedDocument.open("docs/operations/security.md");

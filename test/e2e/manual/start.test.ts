@@ -1,5 +1,5 @@
 /** Runs the commands of docs/start, exactly as they are written there. readme.test.ts has most of README.md. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
@@ -10,8 +10,6 @@ import { S3Gateway } from "../../support/s3-gateway.ts";
 import { expectTranscript } from "../../support/transcript.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test("the quick start works for a newcomer, line by line", async () => {
   await using guide = await TypedDocument.open("docs/start/tour.md");

@@ -1,5 +1,5 @@
 /** Follows the guide to single sign-on with a real Keycloak, behind nginx with TLS. Each test goes on from the one before. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
@@ -13,8 +13,6 @@ import { LONG } from "../../support/long.ts";
 import { freePort, PROXIES } from "../proxies.ts";
 import { TypedDocument } from "../typed.ts";
 import { accessToken, CLIENT_SECRET, PASSWORD, startKeycloak } from "./keycloak.ts";
-
-setDefaultTimeout(1_200_000);
 
 const GUIDE = "docs/guides/single-sign-on.md";
 

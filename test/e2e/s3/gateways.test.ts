@@ -1,6 +1,6 @@
 /** Several gateway processes on one port. Every request here has a connection of its own, so it may reach any of them. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,11 +8,9 @@ import { connect } from "node:tls";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, isRunning, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
+import { builtBinary, isRunning, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { KEY, start } from "./gateway-port.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const IS_LINUX = process.platform === "linux";
 /** So many connections miss one of three gateways once in 10,000 runs, and then only test less. */
@@ -241,5 +239,4 @@ test.if(IS_LINUX && LONG)(
     expect([hanging, healthy].map(isRunning)).toEqual([false, true]);
     expect(await distinct(async () => (await server.send("PUT", "/data/a", "x".repeat(300_000))).status)).toEqual([200]);
   },
-  PATIENCE_MS,
 );

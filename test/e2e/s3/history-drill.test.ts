@@ -1,13 +1,11 @@
 /** Getting a bucket with `--keep` back, with real clients. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { builtBinary, bytesOf, makeTree, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test.if(LONG)("a restic repository that the root key has ruined is intact in a view, and after a restore", async () => {
   await installClients();

@@ -1,12 +1,10 @@
 /** `qdfs import --preserve` from a real MinIO into a secure cluster, where the policy needs an S3 key as its author. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
-import { fails, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
+import { fails, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test.if(LONG)("an import from MinIO keeps times, version IDs, the policy and the quota on request", async () => {
   using dir = scratch();

@@ -2,7 +2,7 @@
  * A disaster drill with real servers and the commands of docs/operations/second-site.md. The test keeps a record of what the
  * mirror has confirmed, and compares each site with it. MIRROR_SEED chooses the writes and the attack.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
@@ -14,11 +14,9 @@ import { storedVersions } from "../../../src/frontends/buckets/versions.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
-import { builtBinary, PATIENCE_MS, scratch, until } from "../../support/harness.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const SEED = Number(process.env.MIRROR_SEED ?? 1);
 const BUCKETS = ["versioned", "plain"];

@@ -1,5 +1,5 @@
 /** Mirrors as real processes, behind a link that is cut. Their sources are qdfs, the gateway of the last release, and MinIO. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { connect as connectTcp, createServer } from "node:net";
 import { join } from "node:path";
 import {
@@ -20,13 +20,11 @@ import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
-import { builtBinary, fails, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, fails, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_2_0, RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const KEYS = ["a", "a b+c%20&ü?#", "dir/", "dir/x", "dir-y", "z"];

@@ -1,12 +1,10 @@
 /** Buckets notify a webhook while clients write, and everything is killed in turn. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Receiver } from "../../frontends/s3/receiver.ts";
 import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { expectAllInOrder, SteadyWriters } from "../steady-writers.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const RULES = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::index:webhook</Queue>
   <Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`;

@@ -1,13 +1,11 @@
 /** Runs nginx and Caddy with the configurations of the manual, and uses S3 and the web console through them. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { freePort, PROXIES } from "../proxies.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000);
 
 const POLICY = {
   Version: "2012-10-17",

@@ -1,5 +1,5 @@
 /** `qdfs bench --check` through real gateways, and through HTTP proxies with defects in front of them. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { S3CheckResult } from "../../../src/verify/s3/check.ts";
@@ -15,8 +15,6 @@ import {
   type Send,
   staleReads,
 } from "../../verify/s3/faulty-proxies.ts";
-
-setDefaultTimeout(600_000);
 
 type Case = [name: string, defect: (send: Send) => Send, feature: string, verdict: string, exitCode: number];
 

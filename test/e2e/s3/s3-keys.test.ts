@@ -1,14 +1,12 @@
 /** S3 keys in a secure cluster of real processes: what each of them opens, and what it does not. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { bytesOf, fails, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const LARGE = new Uint8Array(bytesOf(200_000));
 

@@ -1,6 +1,6 @@
 /** S3 clients on real gateways. The signatures are made by Bun's own client. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { S3Client } from "bun";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { judge } from "../../../src/verify/check/judge.ts";
@@ -9,8 +9,6 @@ import { LONG } from "../../support/long.ts";
 import { NodeFailures } from "../../support/node-failures.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { recordRequests } from "../s3-history.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const LARGE_BYTES = 12 * 1024 * 1024 + 5;
 let cluster: LocalCluster;

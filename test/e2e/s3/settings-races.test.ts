@@ -1,12 +1,10 @@
 /** Puts race against changes of settings, with several gateways on a port, a separate old one, and a frozen one (P64). */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { builtBinary, PATIENCE_MS, scratch, startCluster } from "../../support/harness.ts";
+import { describe, expect, test } from "bun:test";
+import { builtBinary, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { KEY, start } from "./gateway-port.ts";
-
-setDefaultTimeout(4 * PATIENCE_MS);
 
 type Send = (method: string, path: string, body?: string) => Promise<Response>;
 

@@ -1,6 +1,6 @@
 /** Forty clients that ask a DataNode for as much as they can and read nothing. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect } from "../../../src/client/connect.ts";
 import { INLINE_BYTES_MAX } from "../../../src/core/limits.ts";
@@ -9,8 +9,6 @@ import { readOf } from "../../adapters/conformance/session.ts";
 import { bytesOf, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { rawSession } from "../../support/raw-session.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const GREEDY = 40;
 const FILES = 60;

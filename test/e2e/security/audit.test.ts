@@ -1,12 +1,10 @@
 /** The audit log of a secure cluster, with the compiled executable on real processes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { fails, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 interface Entry {
   readonly server: string;

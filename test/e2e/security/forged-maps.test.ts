@@ -1,5 +1,5 @@
 /** What a compromised DataNode achieves by inventing a cluster map. All servers run in this process. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { type Client, connect } from "../../../src/client/connect.ts";
@@ -15,8 +15,6 @@ import { until } from "../../support/patience.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { forged, type Impostor, startImpostor } from "../impostor.ts";
-
-setDefaultTimeout(600_000); // for busy machines
 
 const runtime = realRuntime("quiet");
 const served = (name: string) => ({ host: "127.0.0.1", port: 0, httpPort: 0, dataDir: join(root, name), runtime });

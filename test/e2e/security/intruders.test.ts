@@ -1,12 +1,12 @@
 /** What attackers achieve in a secure cluster of real processes. Each attack was once done to an open cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { connect } from "../../../src/client/connect.ts";
 import { onBehalfOf } from "../../../src/core/access/credentials.ts";
 import type { Credentials } from "../../../src/core/ports.ts";
 import { Want } from "../../../src/core/wire/messages.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, PATIENCE_MS, putText, startCluster, until } from "../../support/harness.ts";
+import { bytesOf, putText, startCluster, until } from "../../support/harness.ts";
 import {
   calls,
   commands,
@@ -21,8 +21,6 @@ import {
   strangers,
 } from "../../support/intruder.ts";
 import { codeFrom } from "../../support/refusal.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const PAY = "/secret/pay";
 

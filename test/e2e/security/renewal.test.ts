@@ -1,6 +1,6 @@
 /** Keys of real servers are replaced because somebody else may have them. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -15,8 +15,6 @@ import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../../
 import { credentialsIn, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** Without a pause, the load takes all processors for as long as the test lasts. */
 const PAUSE_MS = LONG ? 0 : 40;

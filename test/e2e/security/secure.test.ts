@@ -1,6 +1,6 @@
 /** Secure clusters of real processes: who gets in, and who sees what. For attacks, see intruders.test.ts. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -16,14 +16,12 @@ import { serveSuperNode } from "../../../src/supernode/serve.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { Intruder, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 /** The token of a writer in /photos. */

@@ -1,14 +1,12 @@
 /** An open cluster becomes secure, and open again, one server after the other (docs/operations/security.md). */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { ERRORS, Exit, isErrorCode } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
-import { builtBinary, bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf } from "../../support/harness.ts";
+import { builtBinary, bytesOf, fails, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const as = (supernode: string) => ({ env: { QDFS_SUPERNODE: supernode } });
 

@@ -1,16 +1,14 @@
 /** Clients that are not ours: standard ones that ask for health and reflection, and broken ones that send anything. */
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { status } from "@grpc/grpc-js";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, PATIENCE_MS, putText, startCluster, textOf } from "../../support/harness.ts";
+import { bytesOf, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { batchOf, codeOfCall, endOf, PlainClient } from "../plain-client.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 /** A DataNode that buffered answers nobody reads would need far more memory than this. */
 const RESIDENT_BYTES_MAX = 500 * 2 ** 20;
@@ -19,7 +17,7 @@ const FLOOD_MS = LONG ? 5_000 : 1_000;
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await startCluster();
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 function servers() {

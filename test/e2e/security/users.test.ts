@@ -1,9 +1,7 @@
 /** S3 users survive when a cluster becomes secure, and when it gets new keys. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
-
-setDefaultTimeout(600_000);
 
 const GUIDE = "docs/guides/users.md";
 const SUPERNODE = "qdfs supernode --host 127.0.0.1 --data /var/lib/qdfs/super --quorum n=1,w=1,r=1";

@@ -1,15 +1,13 @@
 /** Backup format 1 is released: this version and earlier ones verify, continue, expire and restore what the other has written. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, bytesOf, PATIENCE_MS, putText, scratch, startCluster } from "../../support/harness.ts";
+import { builtBinary, bytesOf, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_5_0, RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");

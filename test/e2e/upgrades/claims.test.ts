@@ -38,5 +38,4 @@ test.if(LONG)(
     ]);
     expect(await statusesWith(builtBinary())).toEqual([200, 403, 200, 200]);
   },
-  600_000,
 );

@@ -1,14 +1,12 @@
 /** Buckets that drop leading slashes, beside version 0.6.0. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
+import { builtBinary, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const DROP = ["--leading-slashes", "drop"];

@@ -1,5 +1,5 @@
 /** Sessions of an OpenID Connect provider at the executable, beside earlier releases, and across a rollback to them. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "../../../src/tools/free-port.ts";
@@ -14,7 +14,6 @@ import { launch } from "../../support/qdfs-server.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
-setDefaultTimeout(600_000);
 const newDir = temporaryDirs();
 
 async function start(...args: Parameters<typeof launch>) {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, startCluster } from "../../support/harness.ts";
+import { builtBinary, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, RELEASE_0_3_0, RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
@@ -34,7 +34,6 @@ test.if(LONG)(
     await Bun.sleep(SETTINGS_KNOWN_MS);
     expect(await anonymous()).toEqual([403, 403]);
   },
-  PATIENCE_MS,
 );
 
 test.if(LONG)(
@@ -62,31 +61,26 @@ test.if(LONG)(
       expect(await (await old.send("GET", `/${name}?versioning`)).text()).toContain("Enabled");
     }
   },
-  PATIENCE_MS,
 );
 
-test.if(LONG)(
-  "a new quota counts deleted objects on old servers, and old programs keep working with it",
-  async () => {
-    await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_3_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
-    const { env } = cluster;
-    const today = async (...words: string[]) =>
-      JSON.parse(String((await runCommand(builtBinary(), [...words, "--json"], { env })).stdout));
-    await cluster.ok(["bucket", "create", "team", "--versions", "on", "--quota", "10"]);
-    await using old = await S3Gateway.start(cluster);
-    await old.send("PUT", "/team/a", { body: "12345678" });
-    await old.send("DELETE", "/team/a");
-    for (const words of [["du"], ["bucket", "ls"]])
-      expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 0, trashBytes: 8 });
-    const { stdout } = await runCommand(builtBinary(), ["du", "--reclaimable"], { env });
-    expect(String(stdout)).toContain("trash: 8 B");
-    expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
+test.if(LONG)("a new quota counts deleted objects on old servers, and old programs keep working with it", async () => {
+  await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_3_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+  const { env } = cluster;
+  const today = async (...words: string[]) =>
+    JSON.parse(String((await runCommand(builtBinary(), [...words, "--json"], { env })).stdout));
+  await cluster.ok(["bucket", "create", "team", "--versions", "on", "--quota", "10"]);
+  await using old = await S3Gateway.start(cluster);
+  await old.send("PUT", "/team/a", { body: "12345678" });
+  await old.send("DELETE", "/team/a");
+  for (const words of [["du"], ["bucket", "ls"]])
+    expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 0, trashBytes: 8 });
+  const { stdout } = await runCommand(builtBinary(), ["du", "--reclaimable"], { env });
+  expect(String(stdout)).toContain("trash: 8 B");
+  expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
 
-    await today("bucket", "set", "team", "--quota", "10");
-    await cluster.ok(["bucket", "set", "team", "--public", "read"]);
-    await using gateway = await S3Gateway.start({ binary: builtBinary(), env });
-    expect((await gateway.send("PUT", "/team/b", { body: "12345678" })).status).toBe(403);
-    expect((await old.send("PUT", "/team/b", { body: "12345678" })).status).toBe(200);
-  },
-  PATIENCE_MS,
-);
+  await today("bucket", "set", "team", "--quota", "10");
+  await cluster.ok(["bucket", "set", "team", "--public", "read"]);
+  await using gateway = await S3Gateway.start({ binary: builtBinary(), env });
+  expect((await gateway.send("PUT", "/team/b", { body: "12345678" })).status).toBe(403);
+  expect((await old.send("PUT", "/team/b", { body: "12345678" })).status).toBe(200);
+});

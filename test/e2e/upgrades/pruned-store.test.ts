@@ -1,14 +1,12 @@
 /** A store that a provisioning file has pruned goes back to release 0.6.0, and returns. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { builtBinary, PATIENCE_MS, scratch } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const SECRET = "secret-of-all";
 const PRUNE = "prune = true";

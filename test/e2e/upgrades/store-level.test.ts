@@ -1,5 +1,5 @@
 /** The level that binds servers only (P45), against the servers and clients of the release that does not know it. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
@@ -12,8 +12,6 @@ import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import { builtBinary, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const FEATURE = "strictBuckets";
 const LEVEL = levelFor(FEATURE);

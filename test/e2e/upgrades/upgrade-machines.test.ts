@@ -1,13 +1,11 @@
 /** What `qdfs server` of a release has stored works after an upgrade, with mixed versions, and after a rollback. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
+import { builtBinary, until } from "../../support/harness.ts";
 import { RELEASE_0_3_0, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 const MOVED_READER = { accessKey: "reader", secretKey: "reader-secret" };
 const ADDED_WRITER = { accessKey: "writer", secretKey: "writer-secret" };

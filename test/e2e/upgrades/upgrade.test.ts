@@ -2,7 +2,7 @@
  * A cluster of each release is upgraded, one server after the other, while old and new clients read and write. Then it grows to
  * three SuperNodes.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { appendFileSync, mkdirSync, readFileSync, readlinkSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../../src/client/connect.ts";
@@ -19,8 +19,6 @@ import { LONG } from "../../support/long.ts";
 import { RELEASE_0_1_0, RELEASE_0_1_0_FORMAT_1, RELEASE_0_2_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const STARTS = [
   { ...RELEASE_0_1_0_FORMAT_1, kind: "an open", flags: [], hasS3: false },

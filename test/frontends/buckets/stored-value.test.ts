@@ -1,9 +1,7 @@
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as v from "valibot";
 import { json, StoredValue } from "../../../src/frontends/buckets/stored-value.ts";
 import { ServedS3 } from "../s3/served.ts";
-
-setDefaultTimeout(120_000);
 
 let s3: ServedS3;
 beforeAll(async () => {

@@ -197,20 +197,16 @@ test.if(LONG)("on a full disk, the doctor prints a purge of half of what the win
   }
 });
 
-test.if(LONG)(
-  "the doctor reports a backlog until the collector has caught up",
-  async () => {
-    const { setKeep, write, findings, passDays, collect, numbers } = await open();
-    await setKeep(DAY_MS);
-    await write(4_050);
-    await passDays(2);
-    collect(120_000);
-    expect(await findings()).toMatchObject([{ kind: "expiry-backlog" }]);
-    collect(20_000);
-    expect([await findings(), await numbers()]).toEqual([[], [4_050]]);
-  },
-  600_000,
-);
+test.if(LONG)("the doctor reports a backlog until the collector has caught up", async () => {
+  const { setKeep, write, findings, passDays, collect, numbers } = await open();
+  await setKeep(DAY_MS);
+  await write(4_050);
+  await passDays(2);
+  collect(120_000);
+  expect(await findings()).toMatchObject([{ kind: "expiry-backlog" }]);
+  collect(20_000);
+  expect([await findings(), await numbers()]).toEqual([[], [4_050]]);
+});
 
 test("a mount of a time inside the window does not take an older gap for a loss", async () => {
   const { client, runtime, until, setKeep } = await open();

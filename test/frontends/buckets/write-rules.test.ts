@@ -1,5 +1,5 @@
 /** Every front end enforces exactly the rules of its row in WRITE_RULES. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { bucketNameFindings } from "../../../src/core/doctor/bucket-names.ts";
@@ -10,8 +10,6 @@ import { ObjectWrite, WRITE_RULES } from "../../../src/frontends/buckets/object-
 import { etagOf } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "../console/shared-console.ts";
 import { errnoOf, type MountedProgram, mountOn } from "../mount/mounted.ts";
-
-setDefaultTimeout(120_000);
 
 const CONTENT = "0123456789";
 const md5 = (bytes: string | Buffer) => createHash("md5").update(bytes).digest();

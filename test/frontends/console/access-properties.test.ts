@@ -96,7 +96,7 @@ beforeAll(async () => {
   served = await SharedConsole.start("secure", {}, [provider.config({ policyClaim: undefined, rolePolicies: ["all"], grants })]);
   await served.changeUsers(...SCENES.map((scene) => userWith(scene.user, ...statementsOf(scene, "user"))));
   root = await served.signIn(ROOT_KEY.accessKey);
-}, 120_000);
+});
 
 afterAll(async () => {
   provider?.[Symbol.dispose]();
@@ -228,28 +228,24 @@ async function checkMove({ bucket, rules }: Scene, callers: Readonly<Record<stri
   }
 }
 
-test.if(LONG).each(SCENES)(
-  "the console, the doctor and the warning of a move agree with S3 about $bucket",
-  async (scene) => {
-    const { bucket, user, steps } = scene;
-    await served.buckets.create(bucket, "test");
-    await Promise.all(KEYS.map((key) => served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"))));
-    const Statement = [...statementsOf(scene, "everybody", EVERYBODY), ...statementsOf(scene, "named", { AWS: user })];
-    if (Statement.length > 0)
-      await must("POST bucket-policy", { name: bucket }, { text: JSON.stringify({ Version: "2012-10-17", Statement }) });
-    for (const step of [undefined, ...steps]) {
-      if (step !== undefined) await act(scene, step);
-      const [stranger, member] = [await tryEverything(bucket, EVERYBODY), await tryEverything(bucket, user)];
-      await checkFolders(scene, stranger, member);
-      if (step !== undefined) await checkChoice(scene, step, stranger, member);
-      await checkMove(scene, { [EVERYBODY]: stranger, [user]: member });
-      const warned = (await publicWrites(served.s3.client, served.runtime)).find((one) => one.bucket === bucket);
-      const real = observed(stranger, "");
-      expectTrue(scene, warned?.reach ?? { ...real, write: "none", delete: "none" }, real, "the doctor");
-    }
-  },
-  120_000,
-);
+test.if(LONG).each(SCENES)("the console, the doctor and the warning of a move agree with S3 about $bucket", async (scene) => {
+  const { bucket, user, steps } = scene;
+  await served.buckets.create(bucket, "test");
+  await Promise.all(KEYS.map((key) => served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"))));
+  const Statement = [...statementsOf(scene, "everybody", EVERYBODY), ...statementsOf(scene, "named", { AWS: user })];
+  if (Statement.length > 0)
+    await must("POST bucket-policy", { name: bucket }, { text: JSON.stringify({ Version: "2012-10-17", Statement }) });
+  for (const step of [undefined, ...steps]) {
+    if (step !== undefined) await act(scene, step);
+    const [stranger, member] = [await tryEverything(bucket, EVERYBODY), await tryEverything(bucket, user)];
+    await checkFolders(scene, stranger, member);
+    if (step !== undefined) await checkChoice(scene, step, stranger, member);
+    await checkMove(scene, { [EVERYBODY]: stranger, [user]: member });
+    const warned = (await publicWrites(served.s3.client, served.runtime)).find((one) => one.bucket === bucket);
+    const real = observed(stranger, "");
+    expectTrue(scene, warned?.reach ?? { ...real, write: "none", delete: "none" }, real, "the doctor");
+  }
+});
 
 const ACTION_OF = { read: "GetObject", write: "PutObject", delete: "DeleteObject" } as const;
 
@@ -326,5 +322,4 @@ test.if(LONG).each(SESSION_SCENES)(
       }
     }
   },
-  120_000,
 );

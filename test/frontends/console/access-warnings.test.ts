@@ -1,5 +1,5 @@
 /** What the console and the commands say before a move, and about a bucket that strangers can change. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { MoveWarnings, warnUnlessOnlyReadable } from "../../../src/cli/output/access-warnings.ts";
 import type { Output } from "../../../src/cli/output/output.ts";
@@ -10,8 +10,6 @@ import { setGrant } from "../../../src/frontends/console/access/grant-changes.ts
 import { UNCHECKED_USERS } from "../../../src/frontends/iam/reach/audience.ts";
 import { publicWrites } from "../../../src/frontends/iam/reach/public.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const STAYS = "Access stays with the old name. It applies to whatever gets that name later.";
 

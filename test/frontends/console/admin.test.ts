@@ -1,11 +1,9 @@
 /** The web console's calls for bucket settings and users, compared with what S3 clients then see. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { serveConsole } from "../../../src/frontends/console/serve.ts";
 import { addServiceAccount, attachPolicies } from "../../../src/frontends/iam/users/changes.ts";
 import { LONG } from "../../support/long.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 function policyOf(bucket: string, Effect = "Allow", Principal: unknown = "*"): string {
   const Statement = [{ Effect, Principal, Action: "s3:GetObject", Resource: `arn:aws:s3:::${bucket}/*` }];

@@ -1,11 +1,9 @@
 /** The scopes for which the web console asks, and the claims that its sessions know. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { removePolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { groupIds, has, rule, stored, storedEarlier } from "../iam/oidc/policies.ts";
 import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { SharedConsole, Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const [provider, terse] = [new TestProvider(), new TestProvider()];
 provider.scopes = ["openid", "profile", "email", "groups", "phone"];

@@ -1,5 +1,5 @@
 /** The configuration that the web console shows works in the real clients, whatever characters the keys have. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { withGrant } from "../../../src/frontends/console/access/grant-statements.ts";
 import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../../src/frontends/console/models/client-configs.ts";
 import { addUser, attachPolicies, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
@@ -7,8 +7,6 @@ import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { SharedConsole } from "./shared-console.ts";
-
-setDefaultTimeout(600_000);
 
 const KEY = { accessKey: "-o'neil$HOME", secretKey: `-it's "$HOME" \\ \`id\` #=é;` };
 

@@ -26,4 +26,4 @@ test("tags and legal holds change only the shown version, within the rules of S3
   expect((await anna.call("GET file", file)).json).toMatchObject(shown);
   await tag({});
   expect((await served.s3.send("GET", "/vault/a?tagging")).text).not.toContain("team");
-}, 120_000);
+});

@@ -1,12 +1,10 @@
 /** What the web console's calls for files do. rights.test.ts checks who may make them. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { Client } from "../../../src/client/client.ts";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const ENCRYPTION = "s3:x-amz-server-side-encryption";
 const DEMANDS = [

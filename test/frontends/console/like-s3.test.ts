@@ -122,4 +122,4 @@ test("a user learns more than through S3 only about the hidden versions of files
   const { json } = await (await served.signIn("user-1")).call("GET trash", { path: "/plain", limit: "1" });
   expect(json).toMatchObject({ entries: [{ path: "/plain/b/name-3-gone" }], next: "" });
   expect((await (await served.signIn("user-0")).call("GET trash", { path: "/" })).json.entries).toHaveLength(2);
-}, 300_000);
+});

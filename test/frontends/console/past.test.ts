@@ -1,12 +1,10 @@
 /** Listing and restoring a folder as it was. `qdfs restore --at` uses the same plan. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { Client } from "../../../src/client/client.ts";
 import { PUBLIC_ACL } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { LONG } from "../../support/long.ts";
 import { findBrowser, flawsOf, isTooWide, TestBrowser } from "./browser.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(300_000);
 
 let served: SharedConsole;
 let client: Client;

@@ -1,5 +1,5 @@
 /** Every call of the web console refuses whoever lacks one of its rights, and accepts whoever has exactly those. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { CALLS } from "../../../src/frontends/console/calls.ts";
@@ -9,8 +9,6 @@ import { addServiceAccount, addToGroup, attachPolicies } from "../../../src/fron
 import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { RIGHTS_CASES, type RightsCase } from "./rights-cases.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const CASES = Object.entries(RIGHTS_CASES).flatMap(([name, cases]) => [cases].flat().map((one) => ({ name, ...one })));
 const ACTION_LISTS = CASES.flatMap(({ needs }) => (typeof needs === "string" ? [] : [needs]));

@@ -1,5 +1,5 @@
 /** The web console for people who sign in through an identity provider. keycloak.test.ts does the same in a browser. */
-import { afterAll, beforeAll, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { SharedSignIn } from "../../../src/frontends/console/sign-in/shared-sign-in.ts";
 import { FAILURES_PER_ADDRESS } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
@@ -7,8 +7,6 @@ import { addUser, putPolicy } from "../../../src/frontends/iam/users/changes.ts"
 import { revokeSessions } from "../../../src/frontends/iam/users/sign-ins.ts";
 import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { allow, ROOT_KEY, SharedConsole, Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const HOUR_MS = 3_600_000;
 const FILE = { path: "/home/alice/a.txt" };

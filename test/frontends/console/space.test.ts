@@ -1,13 +1,11 @@
 /** What the web console says about space, the trash and the length of transfers. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { dueAtMs } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { contentAnswer } from "../../../src/frontends/console/requests/content.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 let served: SharedConsole;
 let root: Visitor;

@@ -1,10 +1,7 @@
 /** The web console says when a provisioning file still declares what it has revoked. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { provisionAtStart } from "../../../src/cli/provisioning/at-start.ts";
-import { PATIENCE_MS } from "../../support/harness.ts";
 import { ROOT_KEY, SharedConsole, secretOf, userWith } from "./shared-console.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 test("a revocation gets a warning only if the file declares the key, and only managers learn the file's name", async () => {
   await using served = await SharedConsole.start("secure");

@@ -1,5 +1,5 @@
 /** Users in the web console: their sessions, and the policies, locks and quotas that bind them. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { onObject } from "../../../src/frontends/console/requests/needs.ts";
 import { SharedSignIn } from "../../../src/frontends/console/sign-in/shared-sign-in.ts";
@@ -8,8 +8,6 @@ import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { MINIO_ID_PREFIX } from "../../../src/frontends/iam/users/model.ts";
 import { LONG } from "../../support/long.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
-
-setDefaultTimeout(120_000);
 
 const HOUR_MS = 3_600_000;
 const HOME = [

@@ -1,5 +1,5 @@
 /** S3 keys and links to files, as a real gateway judges them. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { ACCESS_KEYS } from "../../../src/core/base/register-name.ts";
@@ -9,8 +9,6 @@ import { shareLink, type WantedLink } from "../../../src/frontends/iam/keys/shar
 import { openKeys } from "../../../src/frontends/s3/gateway/open-keys.ts";
 import { LONG } from "../../support/long.ts";
 import { ServedS3 } from "../s3/served.ts";
-
-setDefaultTimeout(120_000);
 
 const runtime = realRuntime("quiet");
 const DAY_MS = 24 * 3_600_000;

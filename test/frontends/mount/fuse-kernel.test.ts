@@ -6,7 +6,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, bytesOf, fails, isRunning, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canMount, MountPoint, TestMount } from "./harness.ts";
 
@@ -20,11 +20,11 @@ describe.if(canMount)("a mount", () => {
     await cluster.ok(["mkdir", "/shared"]);
     a = await TestMount.start(cluster, "/shared");
     b = await TestMount.start(cluster, "/shared");
-  }, PATIENCE_MS);
+  });
 
   afterAll(async () => {
     for (const one of [a, b, cluster]) await one?.[Symbol.asyncDispose]();
-  }, PATIENCE_MS);
+  });
 
   /** What a script prints, with $A and $B for the mounts. */
   async function shell(script) {
@@ -63,19 +63,15 @@ describe.if(canMount)("a mount", () => {
     expect(await shell(script)).toBe("old\nnew\n");
   });
 
-  test(
-    "stores the pages of a mapping when it gets SIGTERM",
-    async () => {
-      await using own = await TestMount.start(cluster, "/shared");
-      const path = join(own.path, "mapped");
-      fs.writeFileSync(path, "....");
-      const program = `globalThis.pages = Bun.mmap(${JSON.stringify(path)}).fill(65); console.log(); setInterval(() => {}, 1000);`;
-      await using writer = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" });
-      await writer.stdout.getReader().read();
-      expect([await own.stop("SIGTERM"), fs.readFileSync(join(b.path, "mapped"), "utf8")]).toEqual(["exit code 0", "AAAA"]);
-    },
-    PATIENCE_MS,
-  );
+  test("stores the pages of a mapping when it gets SIGTERM", async () => {
+    await using own = await TestMount.start(cluster, "/shared");
+    const path = join(own.path, "mapped");
+    fs.writeFileSync(path, "....");
+    const program = `globalThis.pages = Bun.mmap(${JSON.stringify(path)}).fill(65); console.log(); setInterval(() => {}, 1000);`;
+    await using writer = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" });
+    await writer.stdout.getReader().read();
+    expect([await own.stop("SIGTERM"), fs.readFileSync(join(b.path, "mapped"), "utf8")]).toEqual(["exit code 0", "AAAA"]);
+  });
 
   test("keeps a file of several chunks, and a change in its middle", () => {
     const bytes = bytesOf(9 * 2 ** 20 + 5);

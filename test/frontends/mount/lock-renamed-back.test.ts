@@ -40,5 +40,4 @@ test(
       for (const { files } of [frozen, other]) await files.stop();
     }
   }),
-  600_000,
 );

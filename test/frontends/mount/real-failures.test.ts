@@ -1,14 +1,12 @@
 /** What programs see when a mount is killed, or the quorum is gone. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
+import { bytesOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canMount, TestMount } from "./harness.ts";
 import { startTwoMounts, type TwoMounts } from "./two-mounts.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const TIMEOUT_MS = 3_000;
 /** The default of --timeout. */

@@ -1,5 +1,5 @@
 /** What a restore makes of the histories that S3 clients leave behind. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { Moment } from "../../../src/cli/locations/moment.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
@@ -11,8 +11,6 @@ import { RollbackPlan } from "../../../src/frontends/past/rollback-plan.ts";
 import { ClusterSide } from "../../../src/host/sync/cluster-side.ts";
 import { until } from "../../support/patience.ts";
 import { World } from "../s3/authorization/world.ts";
-
-setDefaultTimeout(120_000);
 
 let world: World;
 let store: PastStore;

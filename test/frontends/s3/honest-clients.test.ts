@@ -39,23 +39,19 @@ test("a valid signature authenticates the connection before the body is sent", a
   socket.destroy();
 });
 
-test.if(LONG)(
-  "a download that is not read gives its memory to a waiting request",
-  async () => {
-    await s3.client.put("/photos/a", randomBytes(32 * MIB));
-    const stalled = await begin("GET");
-    const memory = requestMemory();
-    const others = [1, 2].map(() => memory.reserve(realRuntime("warn").timers));
-    try {
-      for (const { add } of others) await add(memory.bytesMax - memory.usedBytes);
-      const statuses: number[] = [];
-      while (statuses.length < 6 && !statuses.includes(200)) statuses.push((await s3.send("PUT", "/photos/b", "b")).status);
-      expect(statuses).toContain(200);
-      expect(memory.metrics()).toContain("qdfs_s3_stalled_responses_total 1");
-    } finally {
-      for (const { release } of others) release();
-      stalled.destroy();
-    }
-  },
-  120_000,
-);
+test.if(LONG)("a download that is not read gives its memory to a waiting request", async () => {
+  await s3.client.put("/photos/a", randomBytes(32 * MIB));
+  const stalled = await begin("GET");
+  const memory = requestMemory();
+  const others = [1, 2].map(() => memory.reserve(realRuntime("warn").timers));
+  try {
+    for (const { add } of others) await add(memory.bytesMax - memory.usedBytes);
+    const statuses: number[] = [];
+    while (statuses.length < 6 && !statuses.includes(200)) statuses.push((await s3.send("PUT", "/photos/b", "b")).status);
+    expect(statuses).toContain(200);
+    expect(memory.metrics()).toContain("qdfs_s3_stalled_responses_total 1");
+  } finally {
+    for (const { release } of others) release();
+    stalled.destroy();
+  }
+});

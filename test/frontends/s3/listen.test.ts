@@ -1,13 +1,11 @@
 /** ListenBucketNotification, as `mc watch` and MinIO's libraries use it. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { Listener } from "../../../src/frontends/s3/gateway/listeners.ts";
 import { until } from "../../support/patience.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 /** What `mc watch` and `mc mirror --watch` ask for. */
 const ALL = ["BucketCreated", "BucketRemoved", "ObjectAccessed", "ObjectCreated", "ObjectRemoved"]

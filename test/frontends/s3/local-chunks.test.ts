@@ -1,5 +1,5 @@
 /** A gateway that uses the chunk files of its only DataNode. The transfers have their tests in transport/http. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,8 +9,6 @@ import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
 import { LONG } from "../../support/long.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const TEXT = randomBytes(200_000).toString("hex");
 

@@ -1,11 +1,9 @@
 /** Buckets without a trash, and what is left when a bucket is deleted, through a real gateway. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { Client } from "../../../src/client/client.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
 const OBJECT_LOCK = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>";

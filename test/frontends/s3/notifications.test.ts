@@ -1,6 +1,6 @@
 /** Buckets notify webhooks: real gateways, a real cluster, and a real web server that is away for a while. */
 
-import { afterAll, beforeAll, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
@@ -11,8 +11,6 @@ import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
 import { Receiver } from "./receiver.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const ARN = "arn:minio:sqs::index:webhook";
 

@@ -1,5 +1,5 @@
 /** Copied parts share the chunks of their source where they can. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { createHash, randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -9,8 +9,6 @@ import { chunksOf, extentsOf, sliceOf, validateExtents } from "../../../src/core
 import { checkShare } from "../../../src/datanode/check-request.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const CHUNK = 4 * MIB;
 const BYTES = randomBytes(3 * CHUNK + 100);

@@ -1,13 +1,11 @@
 /** Object lock, lifecycle rules and quotas of buckets, through a real gateway. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const WITH_LOCK = { "x-amz-bucket-object-lock-enabled": "true" };
 const BYPASS = { "x-amz-bypass-governance-retention": "true" };

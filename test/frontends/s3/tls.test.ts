@@ -1,5 +1,5 @@
 /** An endpoint that speaks HTTPS, with a certificate that others renew. */
-import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { createPrivateKey, createPublicKey, X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,8 +11,6 @@ import { makeCaCertificate, makeServerCertificate } from "../../../src/core/acce
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { until } from "../../support/patience.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const dir = mkdtempSync(join(tmpdir(), "qdfs-tls-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -1,12 +1,10 @@
 /** The ids by which an operator finds an S3 request in the logs. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { Client } from "../../../src/client/client.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test("a failed request has the id of the caller's trace, or else the one that the DataNodes log", async () => {
   const { log, lines } = new FakeRuntime();

@@ -1,5 +1,5 @@
 /** The S3 endpoint of `qdfs up --secure`. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { administratorOf } from "../../../src/cli/administration/administrator.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
@@ -7,8 +7,6 @@ import { SecurityMode } from "../../../src/core/wire/messages.ts";
 import { provision } from "../../../src/frontends/s3/provision.ts";
 import { serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test("has an access key for everything, which is the same after the next start", async () => {
   const keys: string[] = [];

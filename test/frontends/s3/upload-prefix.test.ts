@@ -1,11 +1,9 @@
 /** Listings of unfinished uploads whose prefix begins with a slash, in a secure cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
-import { PATIENCE_MS } from "../../support/harness.ts";
 import { World } from "./authorization/world.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 let world: World;
 
 const listing = (bucket: string, query: object) => ({ method: "GET", path: `/${bucket}`, query: { uploads: "", ...query } });

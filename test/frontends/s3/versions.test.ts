@@ -1,10 +1,8 @@
 /** Versions as S3 clients see them, through a real gateway. What S3 itself answers was recorded by the authors of LocalStack. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { Client } from "../../../src/client/client.ts";
 import { LONG } from "../../support/long.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const VERSIONED = ["history", "markers", "pages", "named", "full", "sole"] as const;
 let s3: ServedS3;

@@ -1,11 +1,9 @@
 /** What web pages, browsers and people need of a gateway. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { S3Client } from "bun";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { ServedS3 } from "./served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let s3: ServedS3;
 

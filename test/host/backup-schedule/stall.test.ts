@@ -13,14 +13,10 @@ test("a process without heartbeats is stopped", async () => {
   expect(await run("exec sleep 600", 20)).toBe(STALLED);
 });
 
-test.if(LONG)(
-  "a frozen process is killed, and a slow one may take longer than the limit",
-  async () => {
-    const slow = "for i in $(seq 30); do echo; sleep 0.2; done";
-    expect(await Promise.all([run("kill -STOP $$", 1_000), run(slow, 4_000)])).toEqual([STALLED, undefined]);
-  },
-  120_000,
-);
+test.if(LONG)("a frozen process is killed, and a slow one may take longer than the limit", async () => {
+  const slow = "for i in $(seq 30); do echo; sleep 0.2; done";
+  expect(await Promise.all([run("kill -STOP $$", 1_000), run(slow, 4_000)])).toEqual([STALLED, undefined]);
+});
 
 test("every operation on the target is progress, except those of the lock", async () => {
   const counts = { "locks/": 0, "packs/": 0 };

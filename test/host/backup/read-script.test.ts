@@ -1,5 +1,5 @@
 /** Runs read.py on backups that are built here from docs/internals/backup-format.md. test/e2e/backup gives it a real one. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -8,8 +8,6 @@ import { ROOT } from "../../../src/tools/repository.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { pythonWithCryptography } from "./python.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const SCRIPT = join(ROOT, "src/host/backup/format/read.py");
 const NAME = "00000001-5f0c2a9be1d47733";

@@ -1,17 +1,16 @@
 /** `qdfs server` and `qdfs import` on a directory of MinIO, through the executable. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { MockBucket } from "../../frontends/s3/mock-bucket.ts";
-import { builtBinary, PATIENCE_MS, startSmallCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { keyOf, send, statusOf } from "./requests.ts";
 import { hashesIn, MinioWriter, policyOf, statement, uuid, VERSIONED } from "./writer.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 
 function sample(): MinioWriter {

@@ -19,7 +19,7 @@ import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, statusOf } from "./requests.ts";
-import { runTool, TIMEOUT_MS } from "./run-tool.ts";
+import { runTool } from "./run-tool.ts";
 import { hashesIn } from "./writer.ts";
 
 const RELEASES = ["2023.08.23", "2024.02.06", "2024.12.18", "2025.01.20"];
@@ -72,62 +72,54 @@ async function recordAnswers(minio: Access) {
   return { rights, ids, answers: await answersOf(minio, ids) };
 }
 
-test.if(LONG)(
-  "a volume that every release of MinIO has used is moved whole",
-  async () => {
-    await installClients();
-    const home = newDir();
-    const root = join(home, "drive");
-    let expected: Awaited<ReturnType<typeof recordAnswers>>;
-    for (const [turn, release] of RELEASES.entries()) {
-      await using minio = await startMinio(home, { release, ...ROOT_KEY });
-      await runTool(minio, home, "bash", join(import.meta.dir, "old-volume.sh"), String(turn));
-      await sendOldRequests(minio, turn);
-      await expectExportToWork(minio, turn);
-      if (release === RELEASES.at(-1)) expected = await recordAnswers(minio);
-    }
-    const hashes = hashesIn(root);
-    {
-      await using server = await launch(root);
-      await server.ready;
-      expect(await answersOf(server, expected.ids)).toEqual(expected.answers);
-      expect(await rightsOf(server, RELEASES.length - 1)).toEqual(expected.rights);
-      expect(await statusOf({ endpoint: server.endpoint }, "GET", "plain/public/0")).toBe(200);
-      expect(hashesIn(root)).toEqual(hashes);
-    }
-
-    run(["tar", "-cf", "volume.tar", "drive"], home);
-    rmSync(root, { recursive: true });
-    run(["tar", "-xf", "volume.tar"], home);
-    await using restored = await launch(root, ["--remove-minio"]);
-    await restored.ready;
-    await until(() => /--remove-minio (deleted|has not)|minioNotRemoved/.test(restored.log()), "the removal ends");
-    expect(
-      Object.keys(hashesIn(root)).filter((file) => /^[^.].*xl\.meta$/.test(file)),
-      restored.log(),
-    ).toEqual([]);
-    await runTool(restored, home, "restic", "check", "--read-data");
-    console.info(`compared ${Object.keys(expected.answers).length} answers and ${Object.keys(expected.rights).length} rights`);
-  },
-  TIMEOUT_MS,
-);
-
-test.if(LONG)(
-  "a MinIO on the same volume prevents the move, and is reported if it starts later",
-  async () => {
-    const home = newDir();
-    const root = join(home, "drive");
-    {
-      await using _minio = await startMinio(home, ROOT_KEY);
-      await using refused = await launch(root);
-      await expect(refused.ready).rejects.toThrow(`MinIO is running on ${root} (process`);
-      expect(existsSync(join(root, ".qdfs/moved.json"))).toBe(false);
-    }
-    await using _unrelated = await startMinio(newDir());
+test.if(LONG)("a volume that every release of MinIO has used is moved whole", async () => {
+  await installClients();
+  const home = newDir();
+  const root = join(home, "drive");
+  let expected: Awaited<ReturnType<typeof recordAnswers>>;
+  for (const [turn, release] of RELEASES.entries()) {
+    await using minio = await startMinio(home, { release, ...ROOT_KEY });
+    await runTool(minio, home, "bash", join(import.meta.dir, "old-volume.sh"), String(turn));
+    await sendOldRequests(minio, turn);
+    await expectExportToWork(minio, turn);
+    if (release === RELEASES.at(-1)) expected = await recordAnswers(minio);
+  }
+  const hashes = hashesIn(root);
+  {
     await using server = await launch(root);
     await server.ready;
+    expect(await answersOf(server, expected.ids)).toEqual(expected.answers);
+    expect(await rightsOf(server, RELEASES.length - 1)).toEqual(expected.rights);
+    expect(await statusOf({ endpoint: server.endpoint }, "GET", "plain/public/0")).toBe(200);
+    expect(hashesIn(root)).toEqual(hashes);
+  }
+
+  run(["tar", "-cf", "volume.tar", "drive"], home);
+  rmSync(root, { recursive: true });
+  run(["tar", "-xf", "volume.tar"], home);
+  await using restored = await launch(root, ["--remove-minio"]);
+  await restored.ready;
+  await until(() => /--remove-minio (deleted|has not)|minioNotRemoved/.test(restored.log()), "the removal ends");
+  expect(
+    Object.keys(hashesIn(root)).filter((file) => /^[^.].*xl\.meta$/.test(file)),
+    restored.log(),
+  ).toEqual([]);
+  await runTool(restored, home, "restic", "check", "--read-data");
+  console.info(`compared ${Object.keys(expected.answers).length} answers and ${Object.keys(expected.rights).length} rights`);
+});
+
+test.if(LONG)("a MinIO on the same volume prevents the move, and is reported if it starts later", async () => {
+  const home = newDir();
+  const root = join(home, "drive");
+  {
     await using _minio = await startMinio(home, ROOT_KEY);
-    await until(() => server.log().includes("minioRunning"), "the server warns");
-  },
-  TIMEOUT_MS,
-);
+    await using refused = await launch(root);
+    await expect(refused.ready).rejects.toThrow(`MinIO is running on ${root} (process`);
+    expect(existsSync(join(root, ".qdfs/moved.json"))).toBe(false);
+  }
+  await using _unrelated = await startMinio(newDir());
+  await using server = await launch(root);
+  await server.ready;
+  await using _minio = await startMinio(home, ROOT_KEY);
+  await until(() => server.log().includes("minioRunning"), "the server warns");
+});

@@ -1,5 +1,5 @@
 /** Each guard of `--remove-minio`. The tests write the copies and the inventory themselves, which is much quicker than a move. */
-import { afterAll, afterEach, beforeAll, expect, mock, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -16,8 +16,6 @@ import { ServedS3 } from "../../frontends/s3/served.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { hashesIn, MinioWriter, statement, uuid } from "./writer.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const newDir = temporaryDirs();
 const FLAGS = { ignoreMinio: false, removeMinio: true };

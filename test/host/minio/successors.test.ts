@@ -1,5 +1,5 @@
 /** Volumes of Silo and RustFS. The records follow the source code of these programs, which do not run here. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -20,7 +20,6 @@ import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { bucketRecord, MinioWriter, policyOf, statement } from "./writer.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 const FLAGS = { ignoreMinio: false, removeMinio: false };
 const [NEVER, REVOKED] = ["0001-01-01T00:00:00Z", "2026-10-01T12:00:00.5Z"];

@@ -1,17 +1,16 @@
 /** Runs a real MinIO with webhooks and a KMS key, and then qdfs on its volume with the same variables. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { sealBody } from "../../../src/frontends/s3/admin/sealed-body.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
-import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
+import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { type Access, keyOf, send, statusOf } from "./requests.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 const USER = "r&d";
 const kmsKey = (byte: number): string => `my-key:${Buffer.alloc(32, byte).toString("base64")}`;

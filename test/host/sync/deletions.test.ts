@@ -1,5 +1,5 @@
 /** Each guard of a deletion or overwrite in `qdfs sync`. The command runs in this process, where faults can be injected. */
-import { afterAll, afterEach, beforeAll, describe, expect, mock, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, mock, spyOn, test } from "bun:test";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Cli } from "clipanion";
@@ -16,8 +16,6 @@ import { itemAt } from "../../../src/host/sync/walk.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const newDir = temporaryDirs();
 let s3: ServedS3;

@@ -1,11 +1,9 @@
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { damageChunkFile, damageDatabaseFile } from "../../../src/verify/chaos/processes/damage.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const dataDir = temporaryDirs();
 

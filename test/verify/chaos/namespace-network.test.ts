@@ -1,9 +1,7 @@
 /** Links between network namespaces: echo servers in two of them, called from a third. Needs root or user namespaces. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const IN_ITS_OWN = ["unshare", ...OWN_NAMESPACES, "--"];
 const env = withAdminPath(process.env);

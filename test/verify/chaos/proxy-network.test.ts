@@ -1,12 +1,10 @@
 /** Links between real sockets: an echo server behind a proxy that can be given rules. */
-import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { createServer, connect as dial, type Socket } from "node:net";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import { holderOf } from "../../../src/verify/chaos/processes/callers.ts";
 import { ProxyNetwork } from "../../../src/verify/chaos/processes/proxy-network.ts";
 import { until } from "../../support/patience.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const ends: (() => void)[] = [];
 afterEach(() => {

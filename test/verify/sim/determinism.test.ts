@@ -1,11 +1,9 @@
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { planOf } from "../../../src/verify/sim/plan.ts";
 import { simulate } from "../../../src/verify/sim/run.ts";
 import { LONG } from "../../support/long.ts";
 import { sim } from "./program.ts";
-
-setDefaultTimeout(600_000);
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const SWEEP = LONG ? 4 : 1;

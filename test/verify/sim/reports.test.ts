@@ -1,9 +1,7 @@
 /** Reports against reality (src/verify/reports). Eight consecutive seeds cover every kind of outage and every command. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { LONG } from "../../support/long.ts";
 import { sim } from "./program.ts";
-
-setDefaultTimeout(600_000);
 
 /** Resolves with the trace of the run, which must have no violation. */
 const traceOf = (seed: number): Promise<string> => sim({ recipe: "reports", seed }, "--trace");

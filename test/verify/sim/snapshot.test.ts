@@ -3,7 +3,7 @@
  * have this fault: it takes back acknowledged writes, so the history as a whole is not linearizable.
  */
 
-import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, expect, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
@@ -23,7 +23,6 @@ import { writes } from "../../adapters/conformance/node-writes.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
-setDefaultTimeout(600_000);
 beforeAll(async () => warmUpChecksums(64));
 
 const SEEDS = Array.from({ length: LONG ? 200 : 1 }, (_, i) => i + 1);

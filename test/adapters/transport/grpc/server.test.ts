@@ -129,7 +129,7 @@ describe("a standard client", () => {
     expect(await client.health("qdfs.v1.DataNode")).toBe("SERVING");
     expect(await client.services()).toContain("qdfs.v1.DataNode");
     expect((await client.described("qdfs.v1.DataNode")).messageType?.length).toBeGreaterThan(40);
-  }, 600_000);
+  });
 });
 
 test("requests that never end take a limited number of slots, and others are answered", async () => {

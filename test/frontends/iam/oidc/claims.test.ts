@@ -1,5 +1,5 @@
 /** Unknown, nested and large claims in the sessions of providers, and the tokens of well-known providers. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { signInOf } from "../../../../src/frontends/iam/oidc/session-token.ts";
 import { attachPolicies, removePolicy } from "../../../../src/frontends/iam/users/changes.ts";
@@ -11,8 +11,6 @@ import { World } from "../../s3/authorization/world.ts";
 import { groupIds, has, lacks, OVERAGE, rule, stored, storedEarlier, textOf } from "./policies.ts";
 import { TestProvider } from "./test-provider.ts";
 import { sessionIn } from "./web-identity.ts";
-
-setDefaultTimeout(120_000);
 
 const ROLES = "urn:zitadel:iam:org:project:roles";
 const ORGANIZATION = { "201982826478953724": "example.zitadel.invalid" };

@@ -1,5 +1,5 @@
 /** Providers at a listening gateway: its start, its logs, CORS and the doctor. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
@@ -11,7 +11,6 @@ import { ServedS3 } from "../../s3/served.ts";
 import { TestProvider } from "./test-provider.ts";
 import { sessionIn, tryKey } from "./web-identity.ts";
 
-setDefaultTimeout(120_000);
 const newDir = temporaryDirs();
 
 test.if(LONG)(

@@ -1,5 +1,5 @@
 /** Administrators find those who have signed in through a provider, and nobody else does. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { printRevoked, printSignIns } from "../../../../src/cli/output/sign-in-rows.ts";
 import { connect } from "../../../../src/client/connect.ts";
@@ -11,8 +11,6 @@ import { ROOT_KEY, SharedConsole } from "../../console/shared-console.ts";
 import { runtime } from "../users/fixtures.ts";
 import { TestProvider } from "./test-provider.ts";
 import { assume } from "./web-identity.ts";
-
-setDefaultTimeout(120_000);
 
 const ODD_NAME = "eve\n    qdfs user revoke sso\u001b[2J";
 const PEOPLE = [

@@ -1,5 +1,5 @@
 /** The sessions of providers, in a secure cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { setGrant } from "../../../../src/frontends/console/access/grant-changes.ts";
@@ -14,8 +14,6 @@ import { REVOCATIONS_MAX, revokedName, revokeSessions } from "../../../../src/fr
 import { World } from "../../s3/authorization/world.ts";
 import { TestProvider } from "./test-provider.ts";
 import { sessionIn } from "./web-identity.ts";
-
-setDefaultTimeout(120_000);
 
 const [remote, pods, down] = [new TestProvider(), new TestProvider(), new TestProvider()];
 down.intercept = () => new Response(null, { status: 503 });

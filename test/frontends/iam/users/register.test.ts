@@ -1,5 +1,5 @@
 /** The register of the users, in real open and secure clusters. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { inflateRawSync } from "node:zlib";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
@@ -25,8 +25,6 @@ import { UserRegister } from "../../../../src/frontends/iam/users/register.ts";
 import { LONG } from "../../../support/long.ts";
 import { ServedS3 } from "../../s3/served.ts";
 import { POLICY, runtime, waits } from "./fixtures.ts";
-
-setDefaultTimeout(120_000);
 
 const OPTIONS = { isS3Key: () => false };
 const ALL = { prefixes: ["/"], untilMs: 0 };

@@ -1,5 +1,5 @@
 /** Everyday programs write on one mount and read on the other, all at the same time. everyday.sh has their commands. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { lchownSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { exists, mkdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,8 +8,6 @@ import type { ServerProcess } from "../../../../src/tools/server-process.ts";
 import { makeTree, PATIENCE_MS, until } from "../../../support/harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const PROGRAMS = ["tar", "rsync", "git", "sqlite", "touch", "appends", "lock_files"];
 const GIT_CONFIG = "[user]\nname = test\nemail = test@example.com\n[maintenance]\nauto = false\n";

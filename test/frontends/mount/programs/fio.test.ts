@@ -1,5 +1,5 @@
 /** fio writes blocks with checksums on one mount, and verifies them on the other. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "../../../../src/tools/run-command.ts";
@@ -7,8 +7,6 @@ import { PATIENCE_MS } from "../../../support/harness.ts";
 import type { TestMount } from "../harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const MIB = 2 ** 20;
 

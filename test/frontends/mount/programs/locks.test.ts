@@ -1,5 +1,5 @@
 /** Real programs lock files on two mounts. locks.py has the scenarios. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "../../../../src/tools/run-command.ts";
@@ -7,8 +7,6 @@ import { PATIENCE_MS } from "../../../support/harness.ts";
 import { TestMount } from "../harness.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 describe.if(await canRun("python3"))("locks on two real mounts", () => {
   let mounts: TwoMounts;

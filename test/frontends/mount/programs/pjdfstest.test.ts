@@ -45,28 +45,24 @@ test("each expected failure of pjdfstest follows from the pages about mounts", (
   expect(FAILURES.map(({ because }) => because).filter((words) => !isDocumented(words))).toEqual([]);
 });
 
-test.if(mayChangeUser && (await canRun("pjdfstest")))(
-  "pjdfstest fails the listed tests, and no others",
-  async () => {
-    await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
-    await cluster.ok(["mkdir", "/posix"]);
-    await using mount = await TestMount.start(cluster, "/posix", ["--allow-other"]);
-    writeFileSync(join(cluster.dir, "pjdfstest.toml"), settings());
-    const args = ["-c", join(cluster.dir, "pjdfstest.toml"), "--path", mount.path, "--secondary-fs", cluster.dir];
-    const env = { PATH: process.env.PATH, NO_COLOR: "1" };
-    const { stdout, stderr } = await runCommand("pjdfstest", args, { env, timeoutMs: PATIENCE_MS });
-    const results = parseResults(stdout.toString());
-    expect(results, stderr).toHaveLength(Number(/(\d+) total/.exec(stdout.toString())?.[1]));
+test.if(mayChangeUser && (await canRun("pjdfstest")))("pjdfstest fails the listed tests, and no others", async () => {
+  await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+  await cluster.ok(["mkdir", "/posix"]);
+  await using mount = await TestMount.start(cluster, "/posix", ["--allow-other"]);
+  writeFileSync(join(cluster.dir, "pjdfstest.toml"), settings());
+  const args = ["-c", join(cluster.dir, "pjdfstest.toml"), "--path", mount.path, "--secondary-fs", cluster.dir];
+  const env = { PATH: process.env.PATH, NO_COLOR: "1" };
+  const { stdout, stderr } = await runCommand("pjdfstest", args, { env, timeoutMs: PATIENCE_MS });
+  const results = parseResults(stdout.toString());
+  expect(results, stderr).toHaveLength(Number(/(\d+) total/.exec(stdout.toString())?.[1]));
 
-    const surprises = results.filter(({ name, outcome, why }) => {
-      const listed = FAILURES.find(({ tests }) => tests.some((pattern) => matches(pattern, name)));
-      if (outcome === "skipped") return !SKIPPED.test(why);
-      return listed === undefined ? outcome !== "ok" : outcome !== "FAILED" || !listed.error.test(why);
-    });
-    expect(surprises, mount.log).toEqual([]);
-    const failed = results.filter(({ outcome }) => outcome === "FAILED");
-    const unused = FAILURES.flatMap(({ tests }) => tests).filter((pattern) => !failed.some(({ name }) => matches(pattern, name)));
-    expect(unused).toEqual([]);
-  },
-  PATIENCE_MS,
-);
+  const surprises = results.filter(({ name, outcome, why }) => {
+    const listed = FAILURES.find(({ tests }) => tests.some((pattern) => matches(pattern, name)));
+    if (outcome === "skipped") return !SKIPPED.test(why);
+    return listed === undefined ? outcome !== "ok" : outcome !== "FAILED" || !listed.error.test(why);
+  });
+  expect(surprises, mount.log).toEqual([]);
+  const failed = results.filter(({ outcome }) => outcome === "FAILED");
+  const unused = FAILURES.flatMap(({ tests }) => tests).filter((pattern) => !failed.some(({ name }) => matches(pattern, name)));
+  expect(unused).toEqual([]);
+});

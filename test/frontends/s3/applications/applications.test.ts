@@ -2,13 +2,11 @@
  * Applications that prepare their own bucket, as they would on MinIO or at Amazon: with policies, ACLs, tags, temporary
  * credentials and signatures of version 2. Each program beside this file uses one of them on a secure, encrypted cluster.
  */
-import { afterAll, beforeAll, describe, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, test } from "bun:test";
 import { dirname, join } from "node:path";
 import { LONG } from "../../../support/long.ts";
 import { Endpoint } from "../clients/endpoint.ts";
 import { installClients } from "../clients/install.ts";
-
-setDefaultTimeout(1_200_000); // for busy machines; Bun resets it after each file
 
 const PROGRAMS = ["ansible.sh", "compose.sh", "django-files.py", "git-annex.sh", "opentofu.sh", "sessions.py", "spark.py"];
 

@@ -1,5 +1,5 @@
 /** Reports about access, compared with what a gateway does. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { keptPolicies, refusalReasons } from "../../../../src/cli/output/user-changes.ts";
 import { grantFindings } from "../../../../src/core/doctor/grants.ts";
@@ -14,8 +14,6 @@ import * as changes from "../../../../src/frontends/iam/users/changes.ts";
 import { explainAccess } from "../../../../src/frontends/s3/gateway/explain.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
 import { World } from "./world.ts";
-
-setDefaultTimeout(120_000);
 
 const runtime = realRuntime("quiet");
 const allow = (action, name, more = {}) => ({

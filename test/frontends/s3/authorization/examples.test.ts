@@ -1,10 +1,8 @@
 /** Condition keys, implied rights and STS, in cases that random policies do not reach. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parseXml } from "../../../../src/frontends/s3-protocol/parse-xml.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
 import { World } from "./world.ts";
-
-setDefaultTimeout(600_000);
 
 let world: World;
 beforeAll(async () => {

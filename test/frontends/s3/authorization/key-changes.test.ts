@@ -1,5 +1,5 @@
 /** What happens to bucket policies and access keys when `qdfs up` gets another key, and when a cluster becomes secure. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
@@ -8,8 +8,6 @@ import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import { lapsedPolicies } from "../../../../src/frontends/iam/policy/authors.ts";
 import { LONG } from "../../../support/long.ts";
 import { ServedS3 } from "../served.ts";
-
-setDefaultTimeout(600_000);
 
 const runtime = realRuntime("quiet");
 const [FIRST, SECOND] = ["first", "team:second!"].map((accessKey) => ({ accessKey, secretKey: `secret of ${accessKey}` }));

@@ -7,14 +7,12 @@
  *
  * QDFS_AUTH_SEED=N replays one seed.
  */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import { OPERATIONS } from "../../../../src/frontends/s3/gateway/operations.ts";
 import { LONG } from "../../../support/long.ts";
 import { EXISTING_TAG, evaluate, FOR_VERSION, INPUTS, NEVER_GRANTED, requiredRights, right, STORED_TEAM } from "./aws-rules.ts";
 import { SAMPLES, World } from "./world.ts";
-
-setDefaultTimeout(600_000);
 
 const EVERYTHING = [{ Effect: "Allow", Action: "s3:*", Resource: "*" }];
 /** A user may be allowed to change the bucket's policy, which must stay as it is during a round. */

@@ -1,6 +1,6 @@
 /** The rules for users, groups and service accounts, in an open and in a secure cluster. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
@@ -13,8 +13,6 @@ import { openKeys } from "../../../../src/frontends/s3/gateway/open-keys.ts";
 import { OPERATIONS } from "../../../../src/frontends/s3/gateway/operations.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
 import { SAMPLES, World } from "./world.ts";
-
-setDefaultTimeout(120_000);
 
 const arns = (names) => names.map((name) => `arn:aws:s3:::${name}`);
 const allow = (Action, ...names) => ({ Effect: "Allow", Action, Resource: arns(names) });

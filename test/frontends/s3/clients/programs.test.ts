@@ -2,13 +2,11 @@
  * Clients that others wrote. Each signs requests, sends bodies and checks answers in its own way. The programs beside this file
  * use them. Each program has a bucket with its name.
  */
-import { afterAll, beforeAll, describe, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, test } from "bun:test";
 import { join } from "node:path";
 import { LONG } from "../../../support/long.ts";
 import { Endpoint } from "./endpoint.ts";
 import { installClients } from "./install.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const PROGRAMS = [
   ...["aws.sh", "minio-client.sh", "rclone.sh", "restic.sh", "s3cmd.sh"],

@@ -1,5 +1,5 @@
 /** The AWS SDK for JavaScript. It verifies checksums, and retries as most programs do. Two gateways take turns. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import type { ChecksumAlgorithm, ObjectAttributes, S3, S3ServiceException } from "@aws-sdk/client-s3";
@@ -8,8 +8,6 @@ import { bytesOf } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { Endpoint } from "./endpoint.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const Bucket = "sdk";
 const PART_BYTES = 5 * 1024 * 1024;

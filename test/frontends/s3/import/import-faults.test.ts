@@ -1,5 +1,5 @@
 /** Imports from a service that lists in its own order, fails, or answers with something else. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { ServerResponse } from "node:http";
 import { networkInterfaces } from "node:os";
 import { gzipSync } from "node:zlib";
@@ -13,8 +13,6 @@ import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { LAST, MockBucket, md5, refuse } from "../mock-bucket.ts";
 import { ServedS3 } from "../served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let s3: ServedS3;
 beforeAll(async () => {

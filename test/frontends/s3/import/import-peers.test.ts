@@ -1,5 +1,5 @@
 /** Imports from real services. Those that are not on the PATH are installed from conda-forge. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -18,8 +18,6 @@ import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../../src/tools/run-command.ts";
 import { bytesOf, PATIENCE_MS, scratch, startCluster, textOf, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const [KEY, SECRET, REGION] = [`GK${"1".repeat(24)}`, "2".repeat(64), "us-east-1"];
 
@@ -130,7 +128,7 @@ async function start(service: Service, program: string, stack: AsyncDisposableSt
 let cluster: LocalCluster;
 beforeAll(async () => {
   if (LONG) cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
-}, PATIENCE_MS);
+});
 afterAll(() => cluster?.stop());
 
 /** Their byte order is not that of a walk through directories, and they need more than one page. */

@@ -1,6 +1,6 @@
 /** Imports from another S3 service. Here, both buckets are in one cluster. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
@@ -11,8 +11,6 @@ import { SettingsImport, uncarriedSettings } from "../../../../src/frontends/s3/
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { LONG } from "../../../support/long.ts";
 import { ServedS3 } from "../served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let s3: ServedS3;
 let remote: RemoteBucket;

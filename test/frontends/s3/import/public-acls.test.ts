@@ -1,5 +1,5 @@
 /** An import or a mirror must not publish uploads whose public ACLs the source has ignored. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { connect } from "../../../../src/client/connect.ts";
@@ -7,12 +7,10 @@ import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { withIgnoredAcls } from "../../../../src/frontends/buckets/minio-acls.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
-import { PATIENCE_MS } from "../../../support/harness.ts";
 import { SharedConsole } from "../../console/shared-console.ts";
 import { BUCKET, openSite } from "../mirror/site.ts";
 import { ServedS3 } from "../served.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const runtime = realRuntime("quiet");
 let s3: ServedS3;
 

@@ -1,11 +1,11 @@
 /** Compares the records of webhooks and listeners with those of a real MinIO, and runs the programs that depend on them. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { uriEncoded } from "../../../../src/core/base/uri.ts";
 import { type Access, send } from "../../../host/minio/requests.ts";
-import { builtBinary, PATIENCE_MS, readLines, until } from "../../../support/harness.ts";
+import { builtBinary, readLines, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../../support/old-release.ts";
 import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
@@ -14,7 +14,6 @@ import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { installClients } from "../clients/install.ts";
 import { startMinio } from "./server.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 const EVENTS = ["Created", "Removed", "Accessed"].map((kind) => `s3:Object${kind}:*`);
 const NAMES = ["a b", "a+b", "a%20b", "dir/year=2026/café 😀", "!'()*~,;:@$", '&<>"?#'];

@@ -97,25 +97,21 @@ async function allowedBy(send, root, key, bucket) {
   return allowed;
 }
 
-test.if(LONG)(
-  "the policies of users allow what they allow in MinIO, apart from the known differences",
-  async () => {
-    await using cleanup = new AsyncDisposableStack();
-    const directory = mkdtempSync(join(tmpdir(), "qdfs-minio-"));
-    cleanup.defer(() => rmSync(directory, { recursive: true, force: true }));
-    const minio = cleanup.use(await startMinio(directory));
-    const world = cleanup.adopt(await World.start({ isSecure: false }), (started) => started.close());
-    const differences = [];
-    for (const [at, policy] of Object.keys(policiesFor("")).entries()) {
-      const bucket = `bucket-${at}`;
-      const statements = policiesFor(bucket)[policy];
-      const [session, user] = [await sessionOf(minio, statements), await world.user(statements)];
-      const theirs = await allowedBy((key, request) => sendTo(minio.endpoint, key, request), minio, session, bucket);
-      const ours = await allowedBy((key, request) => world.send(key, request), world.keys.root, user, bucket);
-      for (const name of theirs.symmetricDifference(ours))
-        differences.push(`${policy}, ${name}: only ${ours.has(name) ? "qdfs" : "MinIO"} allows it`);
-    }
-    expect(differences.sort()).toEqual(KNOWN.toSorted());
-  },
-  600_000,
-);
+test.if(LONG)("the policies of users allow what they allow in MinIO, apart from the known differences", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const directory = mkdtempSync(join(tmpdir(), "qdfs-minio-"));
+  cleanup.defer(() => rmSync(directory, { recursive: true, force: true }));
+  const minio = cleanup.use(await startMinio(directory));
+  const world = cleanup.adopt(await World.start({ isSecure: false }), (started) => started.close());
+  const differences = [];
+  for (const [at, policy] of Object.keys(policiesFor("")).entries()) {
+    const bucket = `bucket-${at}`;
+    const statements = policiesFor(bucket)[policy];
+    const [session, user] = [await sessionOf(minio, statements), await world.user(statements)];
+    const theirs = await allowedBy((key, request) => sendTo(minio.endpoint, key, request), minio, session, bucket);
+    const ours = await allowedBy((key, request) => world.send(key, request), world.keys.root, user, bucket);
+    for (const name of theirs.symmetricDifference(ours))
+      differences.push(`${policy}, ${name}: only ${ours.has(name) ? "qdfs" : "MinIO"} allows it`);
+  }
+  expect(differences.sort()).toEqual(KNOWN.toSorted());
+});

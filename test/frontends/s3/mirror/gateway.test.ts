@@ -1,5 +1,5 @@
 /** The two things that a gateway does for mirrors: it serves the change feed, and it refuses writes to a copy. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { bucketName } from "../../../../src/core/base/register-name.ts";
 import { defaultSettings, encodeSettings } from "../../../../src/core/bucket-settings/settings.ts";
@@ -7,8 +7,6 @@ import { RemoteSource } from "../../../../src/frontends/s3/mirror/source.ts";
 import { fingerprintOf } from "../../../../src/frontends/s3-protocol/attributes.ts";
 import { MockBucket, md5 } from "../mock-bucket.ts";
 import { ServedS3 } from "../served.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let s3: ServedS3;
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 /** When a mirror stops, and how it reports what it has not copied: rules 7 and 8 of docs/internals/mirror.md. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { formatMirror } from "../../../../src/core/views/mirrors.ts";
@@ -8,8 +8,6 @@ import { mirrorMetrics } from "../../../../src/frontends/s3/mirror/metrics.ts";
 import { runMirrors } from "../../../../src/frontends/s3/mirror/run.ts";
 import { verifyCopy } from "../../../../src/frontends/s3/mirror/verify.ts";
 import { BUCKET, EVERY_MS, openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const HOUR_MS = 3_600_000;
 const keysUpTo = (count: number) => Array.from({ length: count }, (_, index) => `key-${index}`);

@@ -1,5 +1,5 @@
 /** The retention guarantee of `qdfs mirror --keep`. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { mirrorsIfAny } from "../../../../src/cli/administration/mirrors-if-any.ts";
 import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
 import { exactnessAt, windowOf } from "../../../../src/core/cluster/retention/window.ts";
@@ -9,8 +9,6 @@ import { protectWindow, WRITE_RULES } from "../../../../src/frontends/buckets/ob
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { LONG } from "../../../support/long.ts";
 import { BUCKET, openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const DISCARD_ALL = [{ id: "all", prefix: "", tags: {}, discardAfterMs: 1 }];
 

@@ -1,11 +1,9 @@
 /** Random writes at the source, while mirrors are killed, the link is cut, the feed forgets and the copy's DataNode crashes. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { seededRandom } from "../../../../src/adapters/runtime/seeded-random.ts";
 import { LONG } from "../../../support/long.ts";
 import { md5 } from "../mock-bucket.ts";
 import { openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const KEYS = ["a", "a/", "a/b", "b", "c", "d", "e", "f"];
 const STEPS = 150;

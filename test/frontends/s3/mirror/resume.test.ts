@@ -1,5 +1,5 @@
 /** A mirror goes on after its source was restored or moved, and after a failback. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { HEADERS_BYTES_MAX } from "../../../../src/core/limits.ts";
 import { ownOrigin } from "../../../../src/frontends/s3/import/matching.ts";
 import { OwnCopy } from "../../../../src/frontends/s3/mirror/ancestry.ts";
@@ -12,8 +12,6 @@ import {
 } from "../../../../src/frontends/s3-protocol/attributes.ts";
 import { md5 } from "../mock-bucket.ts";
 import { BUCKET, openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const idsOf = ({ headers }) => originsIn(headers).map(({ versionId }) => versionId);
 

@@ -1,5 +1,5 @@
 /** The rules of docs/internals/mirror.md, each with the cases in which a mirror without it would go wrong. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { rulesInForce } from "../../../../src/core/bucket-settings/settings.ts";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
@@ -7,8 +7,6 @@ import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { mirrorMetrics } from "../../../../src/frontends/s3/mirror/metrics.ts";
 import { BUCKET, EVERY_MS, openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const keysUpTo = (count: number) => Array.from({ length: count }, (_, index) => `key-${index}`);
 const findingsOf = async (site) => mirrorFindings({ mirrors: [await site.status()] }).map(({ kind }) => kind);

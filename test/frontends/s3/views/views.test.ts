@@ -1,5 +1,5 @@
 /** A bucket as it was, through a gateway of a secure cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { Client } from "../../../../src/client/client.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
@@ -13,8 +13,6 @@ import { OPERATIONS } from "../../../../src/frontends/s3/gateway/operations.ts";
 import { newRecord } from "../../../../src/frontends/s3/log/request-record.ts";
 import { until } from "../../../support/patience.ts";
 import { SAMPLES, World } from "../authorization/world.ts";
-
-setDefaultTimeout(120_000);
 
 const runtime = realRuntime("quiet");
 let world: World;

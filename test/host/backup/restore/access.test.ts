@@ -1,14 +1,12 @@
 /** After a restore, every caller has the rights that it had, and nobody has more. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { callRefusalOf } from "../../../../src/core/access/control-calls.ts";
 import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { parseSavedSettings, settingsOf } from "../../../../src/host/backup/settings/saved-settings.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { type Store, startStore } from "./store.ts";
-
-setDefaultTimeout(180_000);
 
 const WRITER = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true };
 const BUCKETS = ["by-root", "by-key", "by-user", "by-revoked"];

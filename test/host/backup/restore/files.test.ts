@@ -1,6 +1,6 @@
 /** Files and their versions, from one real store into another. */
 
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,8 +15,6 @@ import { Receiver } from "../../../frontends/s3/receiver.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { runtime, type Store, startStore } from "./store.ts";
-
-setDefaultTimeout(120_000);
 
 const bytes = (text: string) => Buffer.from(text);
 

@@ -1,6 +1,6 @@
 /** What reports about access, backups and restores know about OpenID Connect providers. */
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { audienceOf, bucketAccess } from "../../../../src/frontends/iam/bucket-access.ts";
 import { endedAllows } from "../../../../src/frontends/iam/ended-allows.ts";
 import { allPolicies } from "../../../../src/frontends/iam/policy/authors.ts";
@@ -16,8 +16,6 @@ import { until } from "../../../support/patience.ts";
 import { send, webIdentity } from "../../minio/requests.ts";
 import { policyOf, statement } from "../../minio/writer.ts";
 import { runtime, type Store, startStore } from "./store.ts";
-
-setDefaultTimeout(180_000);
 
 const COMMON = { issuer: "https://auth.example.com", clientId: "qdfs", rolePolicies: [], grants: [], isFromMinio: false };
 const SSO = { ...COMMON, name: "sso", policyClaim: "policy" };

@@ -1,5 +1,5 @@
 /** A restore leaves the file readable and protected, or says why not. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,8 +8,6 @@ import { requireRestorable } from "../../../../src/frontends/past/restorable.ts"
 import { LONG } from "../../../support/long.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { startStore } from "./store.ts";
-
-setDefaultTimeout(120_000);
 
 test.if(LONG)("a damaged file cannot be restored from its own version, but is repaired from the backup", async () => {
   await using store = await startStore();

@@ -1,5 +1,5 @@
 /** In a store that replaces a lost one, a restore decides for each bucket and each user, and its order does not matter. */
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { runActivation } from "../../../../src/cli/transfers/restore-store.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { RESTORES } from "../../../../src/core/base/register-name.ts";
@@ -10,8 +10,6 @@ import { readUsers } from "../../../../src/frontends/iam/users/administration.ts
 import { ANNA, BERT, SECRETS, startProvisioned } from "../../../cli/provisioning/store.ts";
 import { LONG } from "../../../support/long.ts";
 import { runtime } from "./store.ts";
-
-setDefaultTimeout(600_000);
 
 const CARL = { accessKey: "carl", secretKey: SECRETS.KEY_SECRET };
 const user = (name: string, variable: string) => `[users.${name}]\nsecret-key-env = "${variable}"\nread = ["docs"]\n`;

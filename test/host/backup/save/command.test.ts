@@ -1,18 +1,17 @@
 /** `qdfs backup --to` with real servers, disks and buckets. */
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../../src/core/base/errors.ts";
 import { runBackupProcess } from "../../../../src/host/backup-schedule/backup-process.ts";
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
-import { builtBinary, fails, PATIENCE_MS, putText, startCluster, until } from "../../../support/harness.ts";
+import { builtBinary, fails, putText, startCluster, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../../support/old-release.ts";
 import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const temporary = temporaryDirs();
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 

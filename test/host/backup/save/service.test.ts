@@ -171,32 +171,28 @@ test("a bucket that refuses even an empty lock is not worked on, and the error n
   expect(outcome).toContain("Raise its quota");
 });
 
-test.if(LONG)(
-  "MinIO's versioning, quota and expiry are noticed, but not a rule for noncurrent versions",
-  async () => {
-    await using minio = await startMinio(temporary());
-    const target = targetAt(minio);
-    await target.create();
-    const rulesWith = async (query, body) => {
-      await ok(minio, "PUT", "safe", { query, body });
-      await target.put("a", BYTES);
-      return await target.rules();
-    };
-    const withRule = (action) =>
-      rulesWith(
-        "lifecycle",
-        `<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter/>${action}</Rule></LifecycleConfiguration>`,
-      );
-    expect(await target.rules()).toEqual({ keepsVersions: false, deletesByAge: false });
-    await rulesWith("versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
-    const harmless = "<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>";
-    expect(await withRule(harmless)).toEqual({ keepsVersions: true, deletesByAge: false });
-    expect(await withRule("<Expiration><Days>90</Days></Expiration>")).toMatchObject({ deletesByAge: true });
-    const parts = await Promise.all([2, 8, 10].map((offset) => target.get("a", { offset, length: 3 })));
-    expect(parts.map(String)).toEqual(["234", "89", ""]);
-    const body = JSON.stringify({ quota: 1_000, size: 1_000, quotatype: "hard" });
-    await ok(minio, "PUT", "minio/admin/v3/set-bucket-quota", { query: "bucket=safe", body });
-    expect(await codeFrom(target.put("pack", Buffer.alloc(12 * 2 ** 20)))).toBe("STORAGE_FULL");
-  },
-  300_000,
-);
+test.if(LONG)("MinIO's versioning, quota and expiry are noticed, but not a rule for noncurrent versions", async () => {
+  await using minio = await startMinio(temporary());
+  const target = targetAt(minio);
+  await target.create();
+  const rulesWith = async (query, body) => {
+    await ok(minio, "PUT", "safe", { query, body });
+    await target.put("a", BYTES);
+    return await target.rules();
+  };
+  const withRule = (action) =>
+    rulesWith(
+      "lifecycle",
+      `<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter/>${action}</Rule></LifecycleConfiguration>`,
+    );
+  expect(await target.rules()).toEqual({ keepsVersions: false, deletesByAge: false });
+  await rulesWith("versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
+  const harmless = "<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>";
+  expect(await withRule(harmless)).toEqual({ keepsVersions: true, deletesByAge: false });
+  expect(await withRule("<Expiration><Days>90</Days></Expiration>")).toMatchObject({ deletesByAge: true });
+  const parts = await Promise.all([2, 8, 10].map((offset) => target.get("a", { offset, length: 3 })));
+  expect(parts.map(String)).toEqual(["234", "89", ""]);
+  const body = JSON.stringify({ quota: 1_000, size: 1_000, quotatype: "hard" });
+  await ok(minio, "PUT", "minio/admin/v3/set-bucket-quota", { query: "bucket=safe", body });
+  expect(await codeFrom(target.put("pack", Buffer.alloc(12 * 2 ** 20)))).toBe("STORAGE_FULL");
+});

@@ -165,5 +165,4 @@ test.if(LONG)(
     expect(new Set(differences.flatMap((one) => exceptionOf(one) ?? []))).toEqual(new Set(Object.keys(EXCEPTIONS)));
     expect(allowedByBoth).toBeGreaterThan(after.size / 5);
   },
-  600_000,
 );

@@ -59,5 +59,4 @@ test.if(LONG)(
     expect(warnings.filter(({ cannotCopy }) => cannotCopy?.kind === "user")).toEqual([]);
     expect(allowedByBoth).toBeGreaterThan(after.size / 10);
   },
-  600_000,
 );
