@@ -1,10 +1,9 @@
 /** Applies a provisioning file under a lease, so that servers which start together apply it once, and records its digests. */
 import { hostname } from "node:os";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
-import { pause } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { asQdfsError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
-import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
+import { Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
 import { emptyRecord, type ProvisionRecord, provisionRegister } from "../../frontends/buckets/provision-record.ts";
 import { among, type FieldName, namesOf, pathOf } from "../../host/provisioning/outline.ts";
 import type { Declaration } from "./declaration.ts";
@@ -24,6 +23,14 @@ const CODEC: LeaseCodec<ProvisionRecord> = {
   renewedAtMs: ({ renewedAtMs }) => renewedAtMs,
 };
 
+class LeaseLost extends QdfsError {
+  constructor() {
+    super("CONFLICT", "the file may be only partly applied, because this run stalled and another one has taken over", {
+      hint: "repeat the command with --dry-run to see how the store now differs from the file",
+    });
+  }
+}
+
 export interface ApplyOptions {
   /** The name of a server that starts. It applies only the declarations that have changed. Undefined: all are applied. */
   readonly server?: string | undefined;
@@ -39,10 +46,12 @@ export async function applyDeclaration(target: Target, declaration: Declaration,
   const { client, runtime } = target;
   const lease = new Lease(runtime, provisionRegister(client), CODEC, { by: target.by });
   const exhausted = (failure: unknown): QdfsError => {
-    const why = failure === undefined ? "another run is still applying a file" : "not all DataNodes respond";
+    const why = isUnavailable(failure) ? "not all DataNodes respond" : "another run is still applying a file";
     return new QdfsError("CLUSTER_WAITING", `the provisioning file cannot be applied now, because ${why}`);
   };
-  const policy = { limit: deadline(runtime.clock, WAIT_MS), on: isUnavailable, between: backoff(runtime, 50, 500), exhausted };
+  // A start can plan again, because it skips what a newer file has replaced. The command would undo the other run.
+  const on = (error: unknown): boolean => isUnavailable(error) || (error instanceof LeaseLost && options.server !== undefined);
+  const policy = { limit: deadline(runtime.clock, WAIT_MS), on, between: backoff(runtime, 50, 500), exhausted };
   const attempt = async () => (await tryApplying(target, lease, declaration, options)) ?? again();
   return await retry<Outcome>(policy, attempt).catch((error: unknown) => {
     throw asQdfsError(error);
@@ -82,7 +91,7 @@ async function tryApplying(
   const begun = [...new Set([...record.begun, ...created])].slice(-BEGUN_MAX);
   // This fails if another run has begun since the record was read.
   if ((await lease.tryAcquire(found, { ...afterBeginning(run), begun })) === undefined) return undefined;
-  await whileRenewing(target, lease, () => carryOut(target, run, plan));
+  await lease.whileHeld(() => carryOut(lease, run, plan));
   return outcome;
 }
 
@@ -92,13 +101,18 @@ function afterPlan(current: ProvisionRecord, run: Run, { leftOut, remaining }: P
 }
 
 /** What a run has stored counts as applied even if the rest fails. Otherwise the next start would undo later changes to it. */
-async function carryOut({ client }: Target, run: Run, plan: Plan): Promise<void> {
+async function carryOut(lease: Lease<ProvisionRecord>, run: Run, plan: Plan): Promise<void> {
   const pending = new Set([...plan.leftOut, ...plan.differences.map(({ entry }) => entry)].flatMap(namesOf).map(pathOf));
   const isStored = (field: FieldName): boolean => !pending.has(pathOf(field));
   let { disabled } = run.record;
+  const requireLease = (): void => {
+    if (lease.lost.aborted) throw new LeaseLost();
+  };
   // Other servers may have changed their own parts of the record meanwhile.
-  const store = async (change: (current: ProvisionRecord) => ProvisionRecord): Promise<void> =>
-    void (await provisionRegister(client).update((current = run.record) => ({ ...change(current), disabled })));
+  const store = async (change: (current: ProvisionRecord) => ProvisionRecord): Promise<void> => {
+    await lease.update((current) => ({ ...change(current), disabled }));
+    requireLease();
+  };
   const save = (): Promise<void> => store((current) => afterProgress(current, run, isStored));
   try {
     await plan.apply({
@@ -109,28 +123,11 @@ async function carryOut({ client }: Target, run: Run, plan: Plan): Promise<void>
         disabled = marks;
       },
       save,
+      requireLease,
     });
     await store((current) => ({ ...afterPlan(current, run, plan), begun: isIdle(run) ? current.begun : [] }));
   } catch (error) {
     await save().catch(ignoreFailure);
     throw error;
-  }
-}
-
-/** Keeps the lease while `work` runs, and then releases it. */
-async function whileRenewing({ runtime }: Target, lease: Lease<ProvisionRecord>, work: () => Promise<void>): Promise<void> {
-  const done = new AbortController();
-  const renewing = (async () => {
-    for (await pause(runtime.timers, LEASE_RENEW_MS, done.signal); !done.signal.aborted; ) {
-      await lease.renew({}).catch(ignoreFailure);
-      await pause(runtime.timers, LEASE_RENEW_MS, done.signal);
-    }
-  })();
-  try {
-    await work();
-  } finally {
-    done.abort();
-    await renewing;
-    await lease.release({});
   }
 }

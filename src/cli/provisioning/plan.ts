@@ -57,6 +57,8 @@ export interface Progress {
   marked(disabled: ProvisionRecord["disabled"]): void;
   /** Called before slow work, during which the process may be killed. */
   save(): Promise<void>;
+  /** Called before each change. @throws QdfsError if another run has taken over */
+  requireLease(): void;
 }
 
 const NO_CHANGES: Plan = { differences: [], losses: [], warnings: [], leftOut: [], remaining: [], apply: async () => {} };
@@ -92,13 +94,17 @@ export async function planChanges(target: Target, run: Run): Promise<Plan> {
   const ofBuckets = bucketPlans.map(({ entry }) => entry);
 
   const apply = async (progress: Progress, author?: PolicyAuthor): Promise<void> => {
+    progress.requireLease();
     const current = ofUsers.length === 0 ? store.users : (await administration.change(change)).after;
     for (const entry of ofUsers) progress.stored(entry);
     progress.marked(pruning.marksFor(current));
     if (ofBuckets.length === 0) return;
     if (ofUsers.length > 0) await progress.save();
     const writing = { ...scope, users: current, author, slowestMs: (await client.clocks()).slowestMs };
-    await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, (entry) => storeBucket(writing, entry, progress.stored));
+    await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, async (entry) => {
+      progress.requireLease();
+      await storeBucket(writing, entry, progress.stored);
+    });
     await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
   };
   const needsAuthor = ofBuckets.some(({ values }) => values.policy !== undefined);

@@ -49,7 +49,8 @@ export async function prepareBackup(flags: BackupFlags, output: Output): Promise
     start: async (address) => {
       const runtime = realRuntime("quiet");
       const client = await connect({ addresses: [address()], runtime });
-      const backUp = (): Promise<string | undefined> => runBackupProcess({ flags: passedOn, address: address(), signal, say });
+      const backUp = (stop: AbortSignal): Promise<string | undefined> =>
+        runBackupProcess({ flags: passedOn, address: address(), signal: stop, say });
       running = new BackupSchedule(client, runtime, { target, at, keepMs, signal, backUp, say })
         .run()
         .finally(() => client.close());

@@ -5,11 +5,12 @@
  * The clocks need not agree. A holder that was frozen may work on for a moment after another one has taken over, but it cannot
  * store progress any more, because every write is conditional.
  */
+import { pause } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure, lostRace } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { StoredValue, VersionedValue, WriteOptions } from "./stored-value.ts";
 
-/** How often the holder must call `renew`. */
+/** How often the holder renews its lease. */
 export const LEASE_RENEW_MS = 5_000;
 /** A lease that was not renewed for this long has expired. */
 export const LEASE_TIMEOUT_MS = 15_000;
@@ -25,23 +26,38 @@ export interface LeaseCodec<Value> {
   renewedAtMs?(value: Value): number;
 }
 
-type Ports = Pick<Runtime, "clock" | "random">;
+export interface HoldOptions<Value> {
+  /** The progress to store with each renewal, and with the release. */
+  progress?(): Partial<Value>;
+  /** Replaces the periodic renewal, for a holder that has more to do then. It must call `Lease.renew`. */
+  renew?(): Promise<unknown>;
+}
+
+type Ports = Pick<Runtime, "clock" | "random" | "timers">;
 
 export class Lease<Value> {
   readonly #clock: Ports["clock"];
+  readonly #timers: Ports["timers"];
   readonly #register: StoredValue<Value>;
   readonly #codec: LeaseCodec<Value>;
   readonly #options: WriteOptions;
   readonly #id: string;
+  #lost = new AbortController();
   /** The last renewal by another holder, and the monotonic time at which this process first saw it. */
   #seen: { readonly renewal: string | number; readonly atMs: number } | undefined;
 
-  constructor({ clock, random }: Ports, register: StoredValue<Value>, codec: LeaseCodec<Value>, options: WriteOptions) {
+  constructor({ clock, random, timers }: Ports, register: StoredValue<Value>, codec: LeaseCodec<Value>, options: WriteOptions) {
     this.#clock = clock;
+    this.#timers = timers;
     this.#register = register;
     this.#codec = codec;
     this.#options = options;
     this.#id = random.hex(16);
+  }
+
+  /** Fires when the lease that was last acquired is lost or released. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
   }
 
   /** @throws QdfsError as a read */
@@ -62,6 +78,7 @@ export class Lease<Value> {
     const held = this.#codec.withHolder(value, this.#id, this.#clock.wallMs());
     try {
       await this.#register.replace(found, held, this.#options);
+      this.#lost = new AbortController();
       return held;
     } catch (error) {
       if (!lostRace(error)) throw error;
@@ -69,20 +86,61 @@ export class Lease<Value> {
     }
   }
 
+  /**
+   * Renews the acquired lease while `work` runs, and then releases it. `work` must stop when `lost` fires, which happens as soon
+   * as the register is seen without this holder. A renewal that merely fails is no loss: when the cluster is unavailable, no
+   * other process can take over either.
+   */
+  async whileHeld<Result>(work: (lost: AbortSignal) => Promise<Result>, options: HoldOptions<Value> = {}): Promise<Result> {
+    const { progress = () => ({}), renew = () => this.renew(progress()) } = options;
+    const lost = this.#lost;
+    const renewing = this.#repeatUntil(lost.signal, renew);
+    const working = work(lost.signal);
+    try {
+      // An unexpected error of a renewal stops the work, too.
+      await Promise.race([working, renewing]);
+      return await working;
+    } finally {
+      lost.abort();
+      await Promise.allSettled([working, renewing]);
+      await this.release(progress());
+    }
+  }
+
+  /** Reads the register, so that `lost` fires now if the lease is lost. @throws QdfsError as a read */
+  async confirm(): Promise<void> {
+    if (!this.isHeldIn((await this.read())?.value)) this.#lost.abort();
+  }
+
   /** Stores the progress. Returns the whole stored value, or undefined if the lease is lost. @throws QdfsError as a put */
   renew(progress: Partial<Value>): Promise<Value | undefined> {
-    return this.#write(progress, this.#id);
+    return this.update((before) => ({ ...before, ...progress }));
+  }
+
+  /** Like `renew`, for progress that depends on the stored value. */
+  update(change: (before: Value) => Value): Promise<Value | undefined> {
+    return this.#write(change, this.#id);
   }
 
   /** Stores the progress, and lets another process take over at once. If the write fails, the lease expires instead. */
   async release(progress: Partial<Value>): Promise<void> {
-    await this.#write(progress, NO_HOLDER).catch(ignoreFailure);
+    await this.#write((before) => ({ ...before, ...progress }), NO_HOLDER).catch(ignoreFailure);
   }
 
-  async #write(progress: Partial<Value>, holder: string): Promise<Value | undefined> {
+  async #repeatUntil(ended: AbortSignal, renew: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      await pause(this.#timers, LEASE_RENEW_MS, ended);
+      if (ended.aborted) return;
+      await renew().catch(ignoreFailure);
+    }
+  }
+
+  async #write(change: (before: Value) => Value, holder: string): Promise<Value | undefined> {
     const changed = (before: Value | undefined): Value | undefined =>
-      this.isHeldIn(before) ? this.#codec.withHolder({ ...before, ...progress }, holder, this.#clock.wallMs()) : undefined;
-    return await this.#register.update(changed, this.#options);
+      this.isHeldIn(before) ? this.#codec.withHolder(change(before), holder, this.#clock.wallMs()) : undefined;
+    const stored = await this.#register.update(changed, this.#options);
+    if (stored === undefined) this.#lost.abort();
+    return stored;
   }
 
   #isAvailable({ value, version }: VersionedValue<Value>): boolean {

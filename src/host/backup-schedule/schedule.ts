@@ -36,10 +36,10 @@ export interface ScheduleOptions {
   readonly at: string;
   /** The value of `--backup-keep`. */
   readonly keepMs: number | undefined;
-  /** Ends the schedule. `backUp` must then return soon. */
+  /** Ends the schedule. */
   readonly signal: AbortSignal;
-  /** Runs one backup. Returns why it has failed, or undefined. */
-  backUp(): Promise<string | undefined>;
+  /** Runs one backup, which must end soon after `stop` fires. Returns why it has failed, or undefined. */
+  backUp(stop: AbortSignal): Promise<string | undefined>;
   say(text: string): void;
 }
 
@@ -87,18 +87,11 @@ export class BackupSchedule {
   async #check(): Promise<void> {
     if (this.#dueAttempt(await this.#confirmSchedule()) === undefined) return;
     if ((await this.#lease.tryAcquire(await this.#lease.read(), { holder: "" })) === undefined) return;
-    const finished = new AbortController();
-    const renewing = this.#renewUntil(finished.signal);
-    try {
-      // Another machine may have finished the backup just before it released the lease.
-      const record = await readTarget(this.#client, this.#options.target);
-      const number = this.#dueAttempt(record);
-      if (number !== undefined && !this.#options.signal.aborted) await this.#attempt(record, number);
-    } finally {
-      finished.abort();
-      await renewing;
-      await this.#lease.release({});
-    }
+    const renew = async (): Promise<void> => {
+      await this.#lease.renew({});
+      await this.#confirmSchedule();
+    };
+    await this.#lease.whileHeld((lost) => this.#attempt(lost), { renew });
   }
 
   #dueAttempt(record: TargetRecord): number | undefined {
@@ -121,13 +114,18 @@ export class BackupSchedule {
     return record;
   }
 
-  async #attempt(before: TargetRecord, number: number): Promise<void> {
+  async #attempt(lost: AbortSignal): Promise<void> {
     const { target, signal, say, backUp } = this.#options;
+    // Another machine may have finished the backup just before it released the lease.
+    const before = await readTarget(this.#client, target);
+    const number = this.#dueAttempt(before);
+    if (number === undefined || signal.aborted) return;
     const startedAtMs = this.#runtime.clock.wallMs();
     // The attempt is counted first, so that a backup which takes the whole container down does not do so at every start.
     await changeTarget(this.#client, target, () => ({ attempt: { number, atMs: startedAtMs } }));
     say(`backing up to ${recordedName(target)}`);
-    const problem = await backUp().catch(messageOf);
+    const problem = await backUp(AbortSignal.any([signal, lost])).catch(messageOf);
+    if (lost.aborted && problem !== undefined) return say("the backup was stopped, because another machine has taken over");
     if (signal.aborted && problem !== undefined) {
       say("the backup was interrupted, and continues at the next start");
       return await changeTarget(this.#client, target, () => ({ attempt: before.attempt }));
@@ -137,14 +135,5 @@ export class BackupSchedule {
     // The command records its own outcome, unless it was killed or could not begin.
     if ((await readTarget(this.#client, target)).ranAtMs === before.ranAtMs)
       await recordBackupRun(this.#client, this.#runtime, { target, startedAtMs, problem });
-  }
-
-  async #renewUntil(finished: AbortSignal): Promise<void> {
-    for (;;) {
-      await pause(this.#runtime.timers, LEASE_RENEW_MS, finished);
-      if (finished.aborted) return;
-      await this.#lease.renew({}).catch(ignoreFailure);
-      await this.#confirmSchedule().catch(ignoreFailure);
-    }
   }
 }

@@ -1,7 +1,7 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
 import { beforeEach, expect, test } from "bun:test";
 import type { ProgressByBucket } from "../../../src/core/bucket-settings/webhook-progress.ts";
-import { encodeLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
+import { encodeLease, readLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 
 const NEVER = new AbortController().signal;
@@ -27,43 +27,63 @@ function waitForLease(): { places: ProgressByBucket | undefined } {
   return waiting;
 }
 
-test("as long as one gateway notifies, the others wait", async () => {
-  const waiting = waitForLease();
-  for (let beat = 1; beat <= 6; beat += 1) {
-    cluster.runtime.advance(5_000);
-    expect(await cluster.until(first.keep(at(`log-${beat}`)))).toBe(true);
+/** Holds the lease at `position`, until `leave` is called. */
+function hold(lease: WebhookLease, position: string) {
+  const left = Promise.withResolvers<void>();
+  const holder = { position, lost: NEVER, leave };
+  const work = (lost) => {
+    holder.lost = lost;
+    return left.promise;
+  };
+  const held = lease.whileHeld(work, () => at(holder.position));
+  function leave() {
+    left.resolve();
+    return cluster.until(held);
   }
-  expect(waiting.places).toBeUndefined();
+  return holder;
+}
+
+test("as long as one gateway notifies, the others wait, and its position is stored", async () => {
+  const waiting = waitForLease();
+  const holder = hold(first, "log-1");
+  cluster.runtime.advance(30_000);
+  expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
+  expect((await cluster.until(readLease(await cluster.client("c"), "index"))).places).toEqual(at("log-1"));
 });
 
 test("if the notifying gateway falls silent, another goes on at its last position, and the first learns of that", async () => {
+  await hold(first, "log-7").leave();
+  await cluster.until(first.take(NEVER));
   const waiting = waitForLease();
-  await cluster.until(first.keep(at("log-7")));
   expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 12_000)).toBe(false);
   expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 12_000)).toBe(true);
   expect(waiting.places).toEqual(at("log-7"));
-  await cluster.until(second.keep(at("log-9")));
-  expect(await cluster.until(first.keep(at("log-8")))).toBe(false);
-  await cluster.until(second.leave(at("log-10")));
+  const [former, current] = [hold(first, "log-8"), hold(second, "log-10")];
+  cluster.runtime.advance(6_000);
+  expect([former.lost.aborted, current.lost.aborted]).toEqual([true, false]);
+  await current.leave();
+  await former.leave();
   expect(await cluster.until(first.take(NEVER))).toEqual(at("log-10"));
+  expect(hold(first, "log-11").lost.aborted).toBe(false);
 });
 
 test("if the notifying gateway stops in good order, another one goes on at once", async () => {
   const waiting = waitForLease();
   cluster.runtime.advance(100);
-  await cluster.until(first.leave(at("log-7")));
+  await hold(first, "log-7").leave();
   expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 6_000)).toBe(true);
   expect(waiting.places).toEqual(at("log-7"));
 });
 
 test("the notifying gateway goes on while the cluster cannot store anything, and keeps its lease afterwards", async () => {
+  const holder = hold(first, "log-7");
   for (const node of [1, 2]) cluster.crash(node);
-  expect(await cluster.until(first.keep(at("log-7")))).toBe(true);
+  cluster.runtime.advance(60_000);
   for (const node of [1, 2]) cluster.restart(node);
-  await cluster.until(first.keep(at("log-8")));
-  expect(await cluster.until(first.keep(at("log-9")))).toBe(true);
-  await cluster.until(first.leave(at("log-9")));
-  expect(await cluster.until(second.take(NEVER))).toEqual(at("log-9"));
+  holder.position = "log-9";
+  cluster.runtime.advance(20_000);
+  expect(holder.lost.aborted).toBe(false);
+  expect((await cluster.until(readLease(await cluster.client("c"), "index"))).places).toEqual(at("log-9"));
 });
 
 test("the positions of very many buckets give up as few bookmarks as they must to fit", () => {

@@ -1,6 +1,7 @@
 /** Schedules on a cluster in memory, with a virtual clock, and what `doctor`, the console and the metrics say about them. */
 import { expect, test } from "bun:test";
 import { pause, sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { BACKUP_SCHEDULE } from "../../../src/core/base/register-name.ts";
 import { backupFindings, formatBackups } from "../../../src/core/doctor/store-backups.ts";
 import { backupRuns, readTarget, recordBackupRun } from "../../../src/frontends/buckets/backup-runs.ts";
 import { backupStatuses, readBackups } from "../../../src/frontends/buckets/backup-status.ts";
@@ -25,10 +26,10 @@ async function scheduled({ runMs = 20_000 } = {}) {
   const start = (name: string, problem?: string) => {
     const stopping = new AbortController();
     const { signal } = stopping;
-    const backUp = async () => {
+    const backUp = async (stop) => {
       runs.push(name);
-      await pause(runtime.timers, runMs, signal);
-      return signal.aborted ? "interrupted" : problem;
+      await pause(runtime.timers, runMs, stop);
+      return stop.aborted ? "interrupted" : problem;
     };
     const running = new BackupSchedule(client, runtime, {
       target,
@@ -90,6 +91,27 @@ test("no other machine tries again while a slow backup is still running", async 
   for (const name of ["a", "b"]) start(name);
   await wait(7 * MINUTE);
   expect(runs).toHaveLength(1);
+});
+
+test("a backup stops when its lease is lost, and records no failure", async () => {
+  const { cluster, client, said, start, wait } = await scheduled({ runMs: HOUR });
+  start("a");
+  await wait(10_000);
+  await cluster.until(client.put(BACKUP_SCHEDULE, Buffer.from('{"holder":"another"}')));
+  await wait(10_000);
+  expect(said.at(-1)).toBe("the backup was stopped, because another machine has taken over");
+  expect((await cluster.until(readTarget(client, target))).ranAtMs).toBeUndefined();
+});
+
+test("a backup goes on while its lease cannot be renewed", async () => {
+  const { cluster, runs, said, start, wait } = await scheduled({ runMs: MINUTE });
+  start("a");
+  await wait(5_000);
+  for (const node of [1, 2]) cluster.crash(node);
+  await wait(30_000);
+  for (const node of [1, 2]) cluster.restart(node);
+  await wait(35_000);
+  expect([runs, said.at(-1)]).toEqual([["a"], "the backup has succeeded"]);
 });
 
 test("a failure is reported, and another machine makes the next attempt", async () => {

@@ -154,9 +154,7 @@ export const MIRROR_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "mirror-lease-unconfirmed",
     wrong: "a mirror writes after it has ended",
-    edits: [
-      { file: "src/frontends/s3/mirror/lease.ts", find: "this.#requireOwn((await this.#lease.read())?.value);", replace: "" },
-    ],
+    edits: [{ file: "src/frontends/s3/mirror/lease.ts", find: "await this.#lease.confirm();", replace: "" }],
     test: RULES,
   },
   {

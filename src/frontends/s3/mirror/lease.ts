@@ -2,8 +2,7 @@
 
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
-import { ignoreFailure } from "../../../core/base/errors.ts";
-import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../buckets/lease.ts";
+import { Lease, type LeaseCodec } from "../../buckets/lease.ts";
 import { type MirrorState, mirrorRegister } from "../../buckets/mirrors.ts";
 import { MIRROR_AUTHOR, type MirrorParts, throwIfAborted } from "./target.ts";
 
@@ -17,9 +16,7 @@ const CODEC: LeaseCodec<MirrorState> = {
 };
 
 export class MirrorLease {
-  readonly #parts: MirrorParts;
   readonly #lease: Lease<MirrorState>;
-  readonly #lost = new AbortController();
   readonly #writing = new Semaphore(1);
   #stored: MirrorState;
   /** Progress that the next write stores. */
@@ -27,28 +24,33 @@ export class MirrorLease {
   /** Fires when the lease is lost or released, the mirror is ended, or the process stops. */
   readonly signal: AbortSignal;
 
-  /** Waits for the lease. Undefined: the mirror has ended, is stopped, or has another source. @throws QdfsError INTERRUPTED */
-  static async take(parts: MirrorParts, onWait: () => void): Promise<MirrorLease | undefined> {
+  /**
+   * Waits for the lease, and holds it while `work` runs. Returns without the work if the mirror has ended, is stopped, or has
+   * another source. @throws QdfsError INTERRUPTED
+   */
+  static async hold(parts: MirrorParts, onWait: () => void, work: (lease: MirrorLease) => Promise<void>): Promise<void> {
     const { client, runtime, source, bucket, signal } = parts;
     const lease = new Lease(runtime, mirrorRegister(client, bucket), CODEC, { by: MIRROR_AUTHOR });
     for (; ; await pause(runtime.timers, WAIT_MS, signal)) {
       throwIfAborted(signal);
       const found = await lease.read();
-      if (found === undefined) return undefined;
+      if (found === undefined) return;
       const { endedAtMs, stopped } = found.value;
-      if (endedAtMs !== undefined || stopped !== undefined || found.value.source !== source.address) return undefined;
+      if (endedAtMs !== undefined || stopped !== undefined || found.value.source !== source.address) return;
       const stored = await lease.tryAcquire(found, found.value);
-      if (stored !== undefined) return new MirrorLease(parts, lease, stored);
+      if (stored !== undefined) return await new MirrorLease(parts, lease, stored).#run(work);
       onWait();
     }
   }
 
   private constructor(parts: MirrorParts, lease: Lease<MirrorState>, stored: MirrorState) {
-    this.#parts = parts;
     this.#lease = lease;
     this.#stored = stored;
-    this.signal = AbortSignal.any([parts.signal, this.#lost.signal]);
-    void this.#beat();
+    this.signal = AbortSignal.any([parts.signal, lease.lost]);
+  }
+
+  #run(work: (lease: MirrorLease) => Promise<void>): Promise<void> {
+    return this.#lease.whileHeld(() => work(this), { progress: () => this.#unsaved, renew: () => this.save() });
   }
 
   /** The state with the progress that is not stored yet. What operators change appears with the next write. */
@@ -66,8 +68,9 @@ export class MirrorLease {
     this.note(progress);
     await this.#writing.run(async () => {
       const saving = this.#unsaved;
-      throwIfAborted(this.#lost.signal);
-      this.#stored = this.#requireOwn(await this.#lease.renew(saving));
+      throwIfAborted(this.#lease.lost);
+      this.#stored = (await this.#lease.renew(saving)) ?? this.#stored;
+      throwIfAborted(this.#lease.lost);
       // Whatever was noted during the write is left for the next one.
       const stored: Readonly<Record<string, unknown>> = saving;
       this.#unsaved = Object.fromEntries(
@@ -78,27 +81,8 @@ export class MirrorLease {
 
   /** Returns `state`. @throws QdfsError INTERRUPTED: the lease is lost, or the mirror has ended */
   async confirm(): Promise<MirrorState> {
-    this.#requireOwn((await this.#lease.read())?.value);
+    await this.#lease.confirm();
+    throwIfAborted(this.#lease.lost);
     return this.state;
-  }
-
-  /** Lets another process take over at once. If the write fails, that one waits for the lease to expire. */
-  async release(): Promise<void> {
-    await this.#writing.run(() => this.#lease.release(this.#unsaved));
-    this.#lost.abort();
-  }
-
-  #requireOwn(state: MirrorState | undefined): MirrorState {
-    if (!this.#lease.isHeldIn(state)) this.#lost.abort();
-    throwIfAborted(this.#lost.signal);
-    return state ?? this.#stored;
-  }
-
-  async #beat(): Promise<void> {
-    for (;;) {
-      await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, this.signal);
-      if (this.signal.aborted) return;
-      await this.save().catch(ignoreFailure);
-    }
   }
 }

@@ -51,15 +51,16 @@ export async function runMirror(parts: MirrorParts, options: RunOptions): Promis
 
 async function followWithLease(parts: MirrorParts, options: RunOptions): Promise<void> {
   let isWaiting = false;
-  const lease = await MirrorLease.take(parts, () => {
+  const onWait = (): void => {
     if (!isWaiting) options.say("another process runs this mirror, or did until a moment ago; waiting to take over");
     isWaiting = true;
+  };
+  await MirrorLease.hold(parts, onWait, async (lease) => {
+    options.say(`copying from ${parts.source.address}, without ${COPY_LACKS}`);
+    // A request to the source can take minutes to fail. Whatever is left of the work can change nothing without the lease.
+    const lost = new Promise((resolve) => lease.signal.addEventListener("abort", resolve));
+    await Promise.race([new Follower(parts, lease, options).run(), lost]);
   });
-  if (lease === undefined) return;
-  options.say(`copying from ${parts.source.address}, without ${COPY_LACKS}`);
-  // A request to the source can take minutes to fail. Whatever is left of the work can change nothing without the lease.
-  const lost = new Promise((resolve) => lease.signal.addEventListener("abort", resolve));
-  await Promise.race([new Follower(parts, lease, options).run(), lost]).finally(() => lease.release());
 }
 
 function otherSource(bucket: string, source: string): QdfsError {

@@ -58,19 +58,9 @@ export class WebhookLease {
     return undefined;
   }
 
-  /** Renews the lease and saves the progress. Returns false if another gateway is known to have taken over. */
-  async keep(places: ProgressByBucket): Promise<boolean> {
-    try {
-      return (await this.#lease.renew({ places })) !== undefined;
-    } catch (error) {
-      if (!isOperatingFailure(error)) throw error;
-      return true;
-    }
-  }
-
-  /** Saves the progress and releases the lease. */
-  leave(places: ProgressByBucket): Promise<void> {
-    return this.#lease.release({ places });
+  /** As `Lease.whileHeld`. `places` returns the progress to store. */
+  whileHeld(work: (lost: AbortSignal) => Promise<void>, places: () => ProgressByBucket): Promise<void> {
+    return this.#lease.whileHeld(work, { progress: () => ({ places: places() }) });
   }
 }
 

@@ -65,21 +65,18 @@ export class Notifier {
 
   /** Sends notifications until this gateway loses the lease or stops. */
   async #notify(cursors: ProgressByBucket): Promise<void> {
-    const { signal } = this.#stopped;
     const buckets = new BucketNotifiers(this.#parts, cursors);
-    this.#buckets = buckets;
-    let isOurs = true;
-    try {
-      while (isOurs && !signal.aborted) {
+    const work = async (lost: AbortSignal): Promise<void> => {
+      const ended = AbortSignal.any([this.#stopped.signal, lost]);
+      this.#buckets = buckets;
+      while (!ended.aborted) {
         void buckets.readRules();
-        await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, signal);
-        isOurs = signal.aborted || (await this.#lease.keep(buckets.cursors));
+        await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, ended);
       }
-    } finally {
       this.#buckets = undefined;
       await buckets.end();
-    }
-    if (isOurs) await this.#lease.leave(buckets.cursors);
+    };
+    await this.#lease.whileHeld(work, () => buckets.cursors);
   }
 }
 

@@ -143,7 +143,10 @@ test.each([
 ])("no process gets the lease of a mirror that %s", async (_, change) => {
   const { client, parts, until } = await paused();
   await until(mirrorRegister(client, BUCKET).update((state) => ({ ...state, ...change }), { by: "" }));
-  expect((await until(MirrorLease.take(parts, () => {})))?.state).toBeUndefined();
+  const held = [];
+  const work = async (lease) => void held.push(lease.state);
+  await until(MirrorLease.hold(parts, () => {}, work));
+  expect(held).toEqual([]);
 });
 
 test("the copy keeps its versioning and its object lock when the source has neither", async () => {

@@ -1,0 +1,34 @@
+/** A run stalls after it has stored its users, and another run takes over its lease. */
+import { expect, spyOn, test } from "bun:test";
+import { provisionRegister } from "../../../src/frontends/buckets/provision-record.ts";
+import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
+import { startProvisioned } from "./store.ts";
+
+const FILE = `[users.anna]\nsecret-key-env = "ANNA_SECRET"\n[buckets.photos]\nquota = "1GiB"`;
+
+function takeOverOnce(store, taken = []) {
+  const { change } = UserAdministration.prototype;
+  return spyOn(UserAdministration.prototype, "change").mockImplementationOnce(async function (...args) {
+    const result = await change.apply(this, args);
+    taken.push(await provisionRegister(store.client).update((record) => ({ ...record, holder: "" })));
+    return result;
+  });
+}
+
+test("the command stops and fails, leaves the other run's record alone, and can be repeated", async () => {
+  await using store = await startProvisioned({ isSecure: true });
+  const taken = [];
+  using _ = takeOverOnce(store, taken);
+  await expect(store.apply(FILE)).rejects.toMatchObject({ code: "CONFLICT", message: expect.stringContaining("taken over") });
+  expect(await store.versionsOf("bucket /photos")).toEqual([undefined]);
+  expect((await provisionRegister(store.client).read()).value).toEqual(taken[0]);
+  expect(await store.apply(FILE)).toContain("photos");
+  expect(await store.apply(FILE, { dryRun: true })).toBe("");
+});
+
+test("a server that starts plans again, and applies the rest", async () => {
+  await using store = await startProvisioned({ isSecure: true });
+  using _ = takeOverOnce(store);
+  expect(await store.start(FILE)).toContain("applied 1 change");
+  expect(await store.apply(FILE, { dryRun: true })).toBe("");
+});
