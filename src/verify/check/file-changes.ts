@@ -1,5 +1,5 @@
 /** The changes of one file, indexed for checking listings. */
-import { countWhile } from "./count-while.ts";
+import { countWhile } from "../../core/base/count-while.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
 import { roleOf } from "./model.ts";
 

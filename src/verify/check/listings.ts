@@ -7,8 +7,9 @@
  *
  * For eventual listings, and for those that report that something may be missing, only the last point counts.
  */
+
+import { countWhile } from "../../core/base/count-while.ts";
 import { CHECK_VIOLATIONS_MAX } from "../../core/limits.ts";
-import { countWhile } from "./count-while.ts";
 import { FileChanges } from "./file-changes.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
 import type { Violation } from "./verdict.ts";

@@ -3,6 +3,7 @@
  * version with a future date was written before the run, and that a file has since been erased without a trace. It also
  * recognises the content of an erased file under another name.
  */
+import { countWhile } from "../../../core/base/count-while.ts";
 import type { NameEntry } from "../../../core/wire/messages.ts";
 import { topDirectoryOf } from "./losses.ts";
 
@@ -61,7 +62,10 @@ export class Census {
   #sort(): void {
     const sorted = this.#files.slice(0, this.fileCount).sort();
     const contents = new Uint32Array(this.fileCount);
-    for (let at = 0; at < this.fileCount; at++) contents[lowerBound(sorted, this.#files[at] ?? 0n)] = this.#contents[at] ?? 0;
+    for (let at = 0; at < this.fileCount; at++) {
+      const file = this.#files[at] ?? 0n;
+      contents[countWhile(sorted, (other) => other < file)] = this.#contents[at] ?? 0;
+    }
     [this.#files, this.#contents, this.#states] = [sorted, contents, new Uint8Array(this.fileCount)];
   }
 
@@ -88,25 +92,14 @@ export class Census {
   /** Whether an erased file had this content. Empty files are all alike, so they match nothing. */
   hasErased(content: Content): boolean {
     const fingerprint = fingerprintOf(content);
-    return content.sizeBytes > 0 && this.#erased[lowerBound(this.#erased, fingerprint)] === fingerprint;
+    return content.sizeBytes > 0 && this.#erased[countWhile(this.#erased, (other) => other < fingerprint)] === fingerprint;
   }
 
   #indexOf(path: string): number | undefined {
     const hash = hashOf(path);
-    const at = lowerBound(this.#files, hash);
+    const at = countWhile(this.#files, (file) => file < hash);
     return ((this.#files[at] ?? 0n) & HASH_MASK) === hash ? at : undefined;
   }
-}
-
-/** The index of the first element that is not below `value`. */
-function lowerBound<Value extends number | bigint>(sorted: ArrayLike<Value>, value: Value): number {
-  let [from, to] = [0, sorted.length];
-  while (from < to) {
-    const middle = (from + to) >>> 1;
-    if ((sorted[middle] ?? value) < value) from = middle + 1;
-    else to = middle;
-  }
-  return from;
 }
 
 function fingerprintOf({ sizeBytes, checksum }: Content): number {

@@ -1,4 +1,5 @@
 /** Counts the used bytes of each pack. A piece that several files share counts once, so that a sparse pack is still noticed. */
+import { countWhile } from "../../../core/base/count-while.ts";
 import type { Piece } from "../format/records.ts";
 
 export class PackUsage {
@@ -13,7 +14,7 @@ export class PackUsage {
       this.#bounds.set(pack, [offset, end]);
       return;
     }
-    const at = countUpTo(bounds, offset);
+    const at = countWhile(bounds, (bound) => bound <= offset);
     if (at % 2 === 1) return;
     const [joinsPrevious, joinsNext] = [at > 0 && bounds[at - 1] === offset, bounds[at] === end];
     if (joinsPrevious && joinsNext) bounds.splice(at - 1, 2);
@@ -26,15 +27,4 @@ export class PackUsage {
     for (const [pack, bounds] of this.#bounds)
       yield [pack, bounds.reduce((sum, bound, index) => sum + (index % 2 === 0 ? -bound : bound), 0)];
   }
-}
-
-/** How many of the ascending numbers are at most `limit`. */
-function countUpTo(numbers: readonly number[], limit: number): number {
-  let [low, high] = [0, numbers.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((numbers[middle] ?? 0) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
