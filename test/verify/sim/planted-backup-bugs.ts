@@ -24,23 +24,23 @@ const EXPIRY = foundBy("host/backup/save/expire", [
   bug(
     "six-generations-stay",
     "one complete generation too few stays",
-    edit("save/expire", "let [completeCount, disputedCount] = [0, 0];", "let [completeCount, disputedCount] = [1, 0];"),
+    edit("save/expiry-plan", "#completeCount = 0;", "#completeCount = 1;"),
   ),
   bug(
     "incomplete-generation-counted",
     "an incomplete generation counts among the seven that stay",
-    edit("save/expire", "if (problemCount === 0) completeCount += 1;", "completeCount += 1;"),
+    edit("save/expiry-plan", "if (problemCount === 0) this.#completeCount += 1;", "this.#completeCount += 1;"),
   ),
-  bug("pinned-generation-expires", "a pinned generation expires like any other", edit("save/expire", "&& !isPinned", "")),
+  bug("pinned-generation-expires", "a pinned generation expires like any other", edit("save/expiry-plan", "&& !isPinned", "")),
   bug(
     "young-generation-expires",
     "a generation expires before its period has passed",
-    edit("save/expire", 'if (age === "old") continue;', 'if (age !== "disputed") continue;'),
+    edit("save/expiry-plan", 'if (age === "old")', 'if (age !== "disputed")'),
   ),
   bug(
     "disputed-generation-expires",
     "a generation expires although only one clock calls it old",
-    edit("save/expire", 'if (age === "old") continue;', 'if (age !== "young") continue;'),
+    edit("save/expiry-plan", 'if (age === "old")', 'if (age !== "young")'),
   ),
   bug(
     "file-times-ignored",
@@ -60,56 +60,52 @@ const EXPIRY = foundBy("host/backup/save/expire", [
   bug(
     "unreadable-generation-skipped",
     "the packs of an unreadable generation count as unused",
-    edit(
-      "save/expire",
-      "packs } = await backup.readGeneration(name);",
-      "packs } = await backup.readGeneration(name).catch(() => newest);",
-    ),
+    edit("save/expire", "await backup.readGeneration(name)", "await backup.readGeneration(name).catch(() => newest)"),
   ),
   bug(
     "older-packs-unused",
     "only the packs of the newest generation count as used",
-    edit("save/expire", "for (const { id } of packs)", "for (const { id } of newest.packs)"),
+    edit("save/expiry-plan", "for (const { id } of packs)", "for (const { id } of newest.packs)"),
   ),
   bug(
     "used-pack-deleted",
     "a pack is deleted although a remaining generation uses it",
-    edit("save/expire", "&& !usedPacks.has(id)", ""),
+    edit("save/expiry-plan", "&& !this.#usedPacks.has(id)", ""),
   ),
   bug(
     "used-list-deleted",
     "the lists of remaining generations are deleted",
-    edit("save/expire", '&& !kept.has(id.slice(0, id.indexOf("/")))', ""),
+    edit("save/expiry-plan", '&& !this.#kept.has(id.slice(0, id.indexOf("/")))', ""),
   ),
   bug(
     "generation-taken-for-a-leftover",
     "a finished generation is deleted like a temporary file",
-    edit("save/expire", "return name !== file &&", "return"),
+    edit("save/expiry-plan", "return name !== file &&", "return"),
   ),
   bug(
     "damage-mark-deleted",
     "the damage mark of a remaining generation is deleted",
-    edit("save/expire", "return !kept.has(id);", "return true;"),
+    edit("save/expiry-plan", "return !this.#kept.has(id);", "return true;"),
   ),
   bug(
     "foreign-temporary-file-deleted",
     "a foreign file among the generations is deleted",
-    edit("save/expire", "name !== file && GENERATION_NAME.test(id)", "name !== file"),
+    edit("save/expiry-plan", "name !== file && GENERATION_NAME.test(id)", "name !== file"),
   ),
   bug(
     "foreign-list-deleted",
     "a foreign file among the lists is deleted",
-    edit("save/expire", "return LIST_NAME.test(name) &&", "return"),
+    edit("save/expiry-plan", "return LIST_NAME.test(name) &&", "return"),
   ),
   bug(
     "foreign-pack-deleted",
     "a foreign file among the packs is deleted",
-    edit("save/expire", "return PACK_ID.test(id) &&", "return"),
+    edit("save/expiry-plan", "return PACK_ID.test(id) &&", "return"),
   ),
   bug(
     "generations-deleted-unconfirmed",
     "the lock is not confirmed before generations are deleted",
-    edit("save/expire", "await lock.confirm(); for (const name of names)", "for (const name of names)"),
+    edit("save/expire", "await lock.confirm(); for (const name of expired)", "for (const name of expired)"),
   ),
   bug(
     "packs-deleted-unconfirmed",
@@ -121,8 +117,8 @@ const EXPIRY = foundBy("host/backup/save/expire", [
     "lists are deleted while their generation still exists",
     edit(
       "save/expire",
-      "for (const name of names) if",
-      "for (const list of unused) if (list.startsWith(LISTS)) await deleteFile(list);\nfor (const name of names) if",
+      "for (const name of expired)",
+      "for (const list of unused) if (list.startsWith(LISTS)) await deleteFile(list);\nfor (const name of expired)",
     ),
   ),
   bug(
@@ -134,10 +130,16 @@ const EXPIRY = foundBy("host/backup/save/expire", [
   bug(
     "packs-listed-after-confirmation",
     "packs that another run wrote after the last confirmation count as unused",
+    edit("save/expire", "return planner.finish();", "return { ...planner.finish(), planner };"),
+    edit(
+      "save/expire",
+      "{ expired, unused }: ExpiryPlan",
+      "{ expired, unused, planner }: ExpiryPlan & { planner: ExpiryPlanner }",
+    ),
     edit(
       "save/expire",
       "for (const folder of [PACKS, DAMAGED])",
-      "for await (const { name } of target.list(PACKS)) if (isUnused(PACKS, name)) unused.push(name);\nfor (const folder of [PACKS, DAMAGED])",
+      "for await (const { name } of target.list(PACKS)) planner.addFile(PACKS, name, 0);\nfor (const folder of [PACKS, DAMAGED])",
     ),
   ),
 ]);
