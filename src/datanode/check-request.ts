@@ -219,6 +219,11 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   if (mutate.leftOut) checkLeftOut(mutate, map);
   if (mutate.remove?.moved?.to) checkedName(mutate.remove.moved.to);
   if ((mutate.fence?.length ?? 0) > LEASES_MAX) throw bad(`a change can depend on at most ${LEASES_MAX} leases`);
+  checkKindOfChange(mutate, map);
+}
+
+/** Checks the fields that belong to one kind of change, such as a put or a copy. */
+function checkKindOfChange(mutate: Mutate, map: ClusterMap): void {
   if (mutate.lease) checkLease(mutate.lease, mutate.path, map);
   else if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
   else if (mutate.copy) {

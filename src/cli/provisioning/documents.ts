@@ -54,16 +54,17 @@ function nodeOf(value: unknown, shape: XmlShape, place: Place): XmlNode {
   for (const [key, part] of Object.entries(value)) {
     if (key === IGNORED) continue;
     const child = children.get(key);
-    if (child === undefined) {
-      const near = nearestOf(key, [...children.keys()]);
-      const advice =
-        hintFor(key.replace(/s$/, "")) || (near ? ` Did you mean ${near}?` : ` It has ${[...children.keys()].join(", ")}`);
-      throw place.at(key).mistake(`${shape.name} has no field ${JSON.stringify(key)}.${advice}`);
-    }
+    if (child === undefined) throw place.at(key).mistake(formatUnknownField(shape, key, [...children.keys()]));
     if (!isList(child, shape) || !Array.isArray(part)) node.children.push(nodeOf(part, child, place.at(key)));
     else for (const [index, item] of part.entries()) node.children.push(nodeOf(item, child, place.at(key, String(index))));
   }
   return node;
+}
+
+function formatUnknownField(shape: XmlShape, key: string, fields: readonly string[]): string {
+  const near = nearestOf(key, fields);
+  const advice = hintFor(key.replace(/s$/, "")) || (near ? ` Did you mean ${near}?` : ` It has ${fields.join(", ")}`);
+  return `${shape.name} has no field ${JSON.stringify(key)}.${advice}`;
 }
 
 /** A time in ISO 8601. TOML has values of its own for times, and people write a space for the T. */

@@ -63,8 +63,14 @@ export function payloadOf(
   // A request that completes a multipart upload has the checksums of the object, not those of its own body.
   const isOfObject = request.method === "POST" && request.query.has("uploadId");
   const algorithms = isOfObject ? new Set<Algorithm>() : algorithmsOf(headers, wanted);
-  const announced = namesIn(headers.get("x-amz-trailer"));
   let summary: PayloadSummary | undefined;
+
+  function requireDigests(ownMd5: string, ownSha256: string | undefined): void {
+    if (ownSha256 !== undefined && ownSha256 !== sha256.toLowerCase()) {
+      throw new S3Error("XAmzContentSHA256Mismatch", "The body does not match the header x-amz-content-sha256.");
+    }
+    if (md5 !== undefined && md5 !== Buffer.from(ownMd5, "hex").toString("base64")) throw badDigest("Content-MD5");
+  }
 
   async function* verified(): AsyncGenerator<Uint8Array, void> {
     const reader = new PieceReader(source);
@@ -91,19 +97,8 @@ export function payloadOf(
     if (passedBytes !== (sizeBytes ?? passedBytes)) {
       throw new S3Error("IncompleteBody", `The headers say ${sizeBytes} bytes, but the body has ${passedBytes} or more.`);
     }
-    if (ownSha256 !== undefined && ownSha256 !== sha256.toLowerCase()) {
-      throw new S3Error("XAmzContentSHA256Mismatch", "The body does not match the header x-amz-content-sha256.");
-    }
-    if (md5 !== undefined && md5 !== Buffer.from(ownMd5, "hex").toString("base64")) throw badDigest("Content-MD5");
-    const checksums: Record<string, string> = {};
-    for (const [algorithm, stream] of streams) {
-      const name = headerOf(algorithm);
-      if (announced.includes(name) && !trailer.has(name) && !headers.has(name))
-        throw new S3Error("MalformedTrailerError", `The trailer ${name} is missing.`);
-      const own = Buffer.from(stream.digest()).toString("base64");
-      if ([headers.get(name), trailer.get(name)].some((sent) => sent !== undefined && sent !== own)) throw badDigest(algorithm);
-      checksums[name] = own;
-    }
+    requireDigests(ownMd5, ownSha256);
+    const checksums = verifiedChecksums(streams, headers, trailer);
     const unchecked = isOfObject ? undefined : [...trailer.keys()].find((name) => checksums[name] === undefined);
     if (unchecked !== undefined) throw new S3Error("MalformedTrailerError", `x-amz-trailer does not announce ${unchecked}.`);
     summary = { sizeBytes: passedBytes, md5: ownMd5, checksums };
@@ -118,6 +113,25 @@ export function payloadOf(
       return summary;
     },
   };
+}
+
+/** The checksums of a body that has ended, by their header names. @throws S3Error if the client has sent other values */
+function verifiedChecksums(
+  streams: ReadonlyMap<Algorithm, Checksum>,
+  headers: ReadonlyMap<string, string>,
+  trailer: ReadonlyMap<string, string>,
+): Record<string, string> {
+  const announced = namesIn(headers.get("x-amz-trailer"));
+  const checksums: Record<string, string> = {};
+  for (const [algorithm, stream] of streams) {
+    const name = headerOf(algorithm);
+    if (announced.includes(name) && !trailer.has(name) && !headers.has(name))
+      throw new S3Error("MalformedTrailerError", `The trailer ${name} is missing.`);
+    const own = Buffer.from(stream.digest()).toString("base64");
+    if ([headers.get(name), trailer.get(name)].some((sent) => sent !== undefined && sent !== own)) throw badDigest(algorithm);
+    checksums[name] = own;
+  }
+  return checksums;
 }
 
 /** Undefined: the body is not encoded. Content-Encoding is unreliable, because some clients omit `aws-chunked` there. */

@@ -109,8 +109,7 @@ export async function* comparisons(a: TreeSide, b: TreeSide, failed: OnFailure):
   await Promise.all([inA.next(), inB.next()]);
   let last: string | undefined;
   while (inA.item !== undefined || inB.item !== undefined) {
-    const order = inA.item === undefined ? 1 : inB.item === undefined ? -1 : compareUtf8(inA.key, inB.key);
-    const [itemA, itemB] = [order <= 0 ? inA.item : undefined, order >= 0 ? inB.item : undefined];
+    const [itemA, itemB] = firstItems(inA, inB);
     if (itemA !== undefined && itemB !== undefined) {
       const isSame = itemA.kind === "directory" ? undefined : await isSameFile(a, itemA, b, itemB, failed);
       if (isSame !== undefined) yield { name: inA.key, a: itemA, b: itemB, isSame };
@@ -122,6 +121,13 @@ export async function* comparisons(a: TreeSide, b: TreeSide, failed: OnFailure):
     if (itemA !== undefined) await inA.next();
     if (itemB !== undefined) await inB.next();
   }
+}
+
+/** Of the items at two cursors, returns the one that sorts first, or both if they have the same name. */
+function firstItems(inA: Cursor, inB: Cursor): readonly [TreeItem | undefined, TreeItem | undefined] {
+  if (inA.item === undefined || inB.item === undefined) return [inA.item, inB.item];
+  const order = compareUtf8(inA.key, inB.key);
+  return [order <= 0 ? inA.item : undefined, order >= 0 ? inB.item : undefined];
 }
 
 /** Whether two files are equal. If the comparison fails, the failure is reported and the result is undefined. */

@@ -248,20 +248,12 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
 
 /** Answers everything but sessions. */
 function answering(options: HttpServerOptions, controlled: ControlHandler | undefined, unsent: UnsentAnswers): Answering {
-  const { host, metrics, bulk, isServing, page, gate } = options;
+  const { host, metrics, bulk, page, gate } = options;
   return async (request, from, http, identify) => {
     const pathname = pathIn(request.url);
     const reading = request.method === "GET" || request.method === "HEAD";
-    if (pathname === "/healthz" && reading) return new Response("ok\n");
-    if (pathname === "/readyz" && reading)
-      return isServing?.() === false ? new Response("starting\n", { status: 503 }) : new Response("ok\n");
-    if (gate && pathname === INTRODUCTION_TARGET && reading)
-      return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
-    // This header tells our clients that the server uses TLS (server-hints.ts). For a while after the cluster has become secure,
-    // the old listener still gets some of these probes.
-    if (gate && pathname === "/" && request.method === "HEAD")
-      return new Response(null, { headers: { [SERVER_HEADER]: gate.server } });
-    if (gate && pathname === "/" && reading) return new Response(SECURE_HINT);
+    const publicAnswer = reading && answerPublicRead(options, request.method, pathname);
+    if (publicAnswer) return publicAnswer;
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
@@ -276,6 +268,18 @@ function answering(options: HttpServerOptions, controlled: ControlHandler | unde
     if (shown) return shown;
     throw new QdfsError("NOT_FOUND", `unknown request: ${request.method} ${pathname}`);
   };
+}
+
+/** Answers the GET and HEAD requests that anybody may send without authentication. Undefined for all other paths. */
+function answerPublicRead({ isServing, gate }: HttpServerOptions, method: string, pathname: string): Response | undefined {
+  if (pathname === "/healthz") return new Response("ok\n");
+  if (pathname === "/readyz") return isServing?.() === false ? new Response("starting\n", { status: 503 }) : new Response("ok\n");
+  if (!gate) return undefined;
+  if (pathname === INTRODUCTION_TARGET) return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
+  if (pathname !== "/") return undefined;
+  // This header tells our clients that the server uses TLS (server-hints.ts). For a while after the cluster has become secure,
+  // the old listener still gets some of these probes.
+  return method === "HEAD" ? new Response(null, { headers: { [SERVER_HEADER]: gate.server } }) : new Response(SECURE_HINT);
 }
 
 /** Tells the client to open a new connection for its next request. */

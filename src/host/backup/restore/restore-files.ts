@@ -191,21 +191,7 @@ export class FileRestore {
     assert(difference === undefined || steps.length === 0, "a file that is reported as left alone is not written");
     const counts = this.#counts;
     const one = isMarker(path) ? 0 : 1;
-    let top = stored[0] && storedId(stored[0]);
-    let isWhole = true;
-    for (const step of steps) {
-      try {
-        if (!dryRun) top = await this.#write(path, step, top);
-        counts.versions += one;
-        counts.sizeBytes += step.version.sizeBytes;
-      } catch (error) {
-        if (!isDamage(error)) throw error;
-        isWhole = false;
-        const which = step === steps.at(-1) ? "the current version" : `the old version ${step.version.versionId}`;
-        const effect = step === steps.at(-1) && top !== undefined ? ", so another one is current" : "";
-        events.fail(path, new QdfsError(error.code, `${which} is not restored${effect}: ${error.message}`, error.details));
-      }
-    }
+    const { top, isWhole } = await this.#writeSteps(path, stored, steps);
     // A put shares chunks with the version that it replaces, so only a read proves that the repair has worked.
     const damage = isDamaged && isWhole && !dryRun ? await this.#damageOf(path, top) : undefined;
     if (damage !== undefined) throw new QdfsError("CORRUPT", `the file was written again, but is still unreadable: ${damage}`);
@@ -220,6 +206,32 @@ export class FileRestore {
       this.#noteDates(path, stored, steps);
       events.restored?.(path);
     }
+  }
+
+  /** Writes the versions in order, and reports those that are damaged in the backup. `top` is the current version after that. */
+  async #writeSteps(
+    path: Path,
+    stored: readonly Version[],
+    steps: readonly Step[],
+  ): Promise<{ top: VersionId | undefined; isWhole: boolean }> {
+    const { events, dryRun } = this.#job;
+    const counts = this.#counts;
+    let top = stored[0] && storedId(stored[0]);
+    let isWhole = true;
+    for (const step of steps) {
+      try {
+        if (!dryRun) top = await this.#write(path, step, top);
+        if (!isMarker(path)) counts.versions += 1;
+        counts.sizeBytes += step.version.sizeBytes;
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        isWhole = false;
+        const which = step === steps.at(-1) ? "the current version" : `the old version ${step.version.versionId}`;
+        const effect = step === steps.at(-1) && top !== undefined ? ", so another one is current" : "";
+        events.fail(path, new QdfsError(error.code, `${which} is not restored${effect}: ${error.message}`, error.details));
+      }
+    }
+    return { top, isWhole };
   }
 
   #noteDates(path: Path, stored: readonly Version[], steps: readonly Step[]): void {

@@ -78,6 +78,13 @@ export function planStart(own: OwnState, answers: Answers): StartPlan {
     if (outdated !== undefined) return wait(`${outdated.name} still runs with a shorter list. Restart it with this one`);
     return { step: "join", clusterId: member.clusterId, through: [member, ...more] };
   }
+  return planWithoutMembers(own, answers, strangers);
+}
+
+/** No member has answered. The first machine creates a cluster, but only when it is certain that no machine holds one already. */
+function planWithoutMembers(own: OwnState, answers: Answers, strangers: readonly string[]): StartPlan {
+  const reports = reportsIn(answers);
+  const isFirst = own.name === own.first;
   // Before there is a cluster, the secret of the first machine counts.
   if (strangers.includes(own.first) || (isFirst && strangers.length > 1 && strangers.length === answers.size))
     throw wrongSecret(strangers);
