@@ -237,7 +237,7 @@ export interface FileVersion {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** A rule of a bucket that a change has passed. `unreadableSettings` means that the rules could not be checked. */
+/** A rule of a bucket that a change has bypassed. `unreadableSettings` means that the rules could not be checked. */
 export interface RuleWarning {
   readonly bucket: string;
   readonly rule: "quota" | "defaultRetention" | "readOnlyCopy" | "unreadableSettings";
@@ -257,7 +257,7 @@ export interface PutResult {
   readonly elapsedMs: number;
   /** The coordinator. */
   readonly node: string;
-  /** The rules of buckets that the change has passed. Missing if there are none. */
+  /** The rules of buckets that the change has bypassed. Missing if there are none. */
   readonly warnings?: readonly RuleWarning[];
 }
 
@@ -418,7 +418,7 @@ export interface ChangeResult {
   readonly random: string;
   readonly elapsedMs: number;
   readonly node: string;
-  /** The rules of buckets that the change has passed. Missing if there are none. */
+  /** The rules of buckets that the change has bypassed. Missing if there are none. */
   readonly warnings?: readonly RuleWarning[];
 }
 

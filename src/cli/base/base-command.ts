@@ -296,7 +296,7 @@ export abstract class ClientCommand extends QdfsCommand {
     throw new QdfsError("BAD_USAGE", `${name} cannot be combined with --grpc`, { hint });
   }
 
-  /** Reports a rule of a bucket that a change has passed. A warning that many files share is printed once. */
+  /** Reports a rule of a bucket that a change has bypassed. A warning that many files share is printed once. */
   protected warnOfRule(warning: RuleWarning): void {
     const key = `${warning.rule} ${warning.bucket}`;
     if (!this.#warned.has(key)) this.#output?.warning(`warning: ${oneLine(warning.message)}`, warning);

@@ -93,7 +93,7 @@ export interface MutatePorts {
 
 /** Applies the rules of buckets to a client's changes. Each method refuses with a QdfsError. */
 export interface WriteGuard {
-  /** Sends the change, perhaps with a lock added, and appends the rules that it has passed to `warnings`. */
+  /** Sends the change, perhaps with a lock added, and appends the rules that it has bypassed to `warnings`. */
   change(
     mutation: Mutation,
     send: (mutation: Mutation) => Promise<MutationDone>,

@@ -3025,7 +3025,7 @@ export interface FileChangeReply {
   readonly datanodes: readonly string[];
   readonly sizeBytes: number;
   readonly checksum: string;
-  /** the rules of the bucket that the change has passed */
+  /** the rules of the bucket that the change has bypassed */
   readonly warnings: readonly FileRuleWarning[];
   /** how many replicas had the version of a put on disk */
   readonly acks?: number;

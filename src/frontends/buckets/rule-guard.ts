@@ -1,6 +1,6 @@
 /**
  * Applies the rules of buckets to every change that a client sends for a command, the library or gRPC. object-writes.ts decides
- * which rules bind the writer. A rule that does not bind it causes a warning if the change passes it.
+ * which rules bind the writer. A rule that does not bind it causes a warning if the change bypasses it.
  */
 import type { Client } from "../../client/client.ts";
 import type { Mutation, MutationDone, WriteGuard } from "../../client/files/mutate.ts";
@@ -29,19 +29,19 @@ const ESTIMATE_KNOWN_MS = 5_000;
 const RECOUNT = { afterMs: 200, timesMax: 50 };
 const BUCKETS_MAX = 10_000;
 
-/** For each kind of writer: the binding rules that it passes with a warning, and whether it copies versions with their locks. */
+/** For each kind of writer: which binding rules it bypasses with a warning, and whether it copies versions with their locks. */
 const PURPOSES = {
-  write: { passes: [], copiesOriginals: false },
-  import: { passes: [], copiesOriginals: true },
-  rollback: { passes: ["quota", "unreadableSettings"], copiesOriginals: false },
-  recovery: { passes: ["quota", "unreadableSettings", "readOnlyCopy"], copiesOriginals: true },
+  write: { bypasses: [], copiesOriginals: false },
+  import: { bypasses: [], copiesOriginals: true },
+  rollback: { bypasses: ["quota", "unreadableSettings"], copiesOriginals: false },
+  recovery: { bypasses: ["quota", "unreadableSettings", "readOnlyCopy"], copiesOriginals: true },
 } as const;
 
 export type WritePurpose = keyof typeof PURPOSES;
 type Time = Pick<Runtime, "clock" | "timers">;
 type Warn = (warning: RuleWarning) => void;
 
-/** Returns a client that obeys the rules of buckets. `warn` is called once for each bucket and rule that a change has passed. */
+/** Returns a client that obeys the rules of buckets. `warn` is called once for each bucket and rule that a change bypassed. */
 export function withBucketRules(client: Client, runtime: Time, purpose: WritePurpose = "write", warn?: Warn): Client {
   return client.guarded(new RuleGuard(client, runtime, purpose, warn));
 }
@@ -64,7 +64,7 @@ interface Check {
 
 class RuleGuard implements WriteGuard {
   readonly #client: Client;
-  readonly #purpose: { readonly passes: readonly RuleWarning["rule"][]; readonly copiesOriginals: boolean };
+  readonly #purpose: { readonly bypasses: readonly RuleWarning["rule"][]; readonly copiesOriginals: boolean };
   readonly #warn: Warn | undefined;
   readonly #rules: KnownRules;
   readonly #sizes: BucketSizes;
@@ -84,14 +84,18 @@ class RuleGuard implements WriteGuard {
     this.#estimates = new RecentValues(runtime.clock, ESTIMATE_KNOWN_MS);
   }
 
-  change(mutation: Mutation, send: (mutation: Mutation) => Promise<MutationDone>, passed?: RuleWarning[]): Promise<MutationDone> {
+  change(
+    mutation: Mutation,
+    send: (mutation: Mutation) => Promise<MutationDone>,
+    bypassed?: RuleWarning[],
+  ): Promise<MutationDone> {
     const bucket = bucketOf(mutation.path);
     if (bucket === undefined || this.#rules.hasNone(bucket)) return send(mutation);
     return this.#begin(bucket, mutation.budgetMs).then(async (check) => {
       const done = await this.#admitted(check, mutation)
         .then((change) => send({ ...mutation, change }))
         .finally(() => check.release?.());
-      for (const warning of check.warnings) this.#report(warning, passed);
+      for (const warning of check.warnings) this.#report(warning, bypassed);
       return done;
     });
   }
@@ -117,15 +121,15 @@ class RuleGuard implements WriteGuard {
   async #begin(bucket: string, budgetMs: number): Promise<Check> {
     const { settings, failure } = await this.#rules.of(bucket, budgetMs);
     const binding = settings && bindingSettings(WRITE_RULES.client, settings);
-    const { passes } = this.#purpose;
+    const { bypasses } = this.#purpose;
     const warnings: RuleWarning[] = [];
     if (failure !== undefined) {
       const [rule, what] = ["unreadableSettings", `the settings of the bucket ${bucket} cannot be read`] as const;
-      if (hasBindingRule(settings) && !passes.includes(rule))
+      if (hasBindingRule(settings) && !bypasses.includes(rule))
         throw new QdfsError("QUORUM_UNAVAILABLE", `${what}, so nothing was done: ${failure}`, { bucket, rule });
-      warnings.push({ bucket, rule, message: `${what}, so the change may have passed its rules: ${failure}` });
+      warnings.push({ bucket, rule, message: `${what}, so the change may have bypassed its rules: ${failure}` });
     }
-    if (binding?.copyOf !== undefined && !passes.includes("readOnlyCopy")) throw readOnlyRefusal(bucket);
+    if (binding?.copyOf !== undefined && !bypasses.includes("readOnlyCopy")) throw readOnlyRefusal(bucket);
     if (settings?.copyOf !== undefined) {
       const message = `the bucket ${bucket} is the target of a mirror, and may now differ from its source`;
       warnings.push({ bucket, rule: "readOnlyCopy", message });
@@ -162,7 +166,7 @@ class RuleGuard implements WriteGuard {
   }
 
   #isBoundByQuota({ binding }: Check): boolean {
-    return binding?.quotaBytes !== undefined && !this.#purpose.passes.includes("quota");
+    return binding?.quotaBytes !== undefined && !this.#purpose.bypasses.includes("quota");
   }
 
   async #checkQuota(check: Check, path: Path, sizeBytes: number, recounts: number = 0): Promise<void> {
@@ -211,9 +215,9 @@ class RuleGuard implements WriteGuard {
     });
   }
 
-  #report(warning: RuleWarning, passed: RuleWarning[] | undefined): void {
+  #report(warning: RuleWarning, bypassed: RuleWarning[] | undefined): void {
     const { bucket, rule } = warning;
-    if (!passed?.some((one) => one.bucket === bucket && one.rule === rule)) passed?.push(warning);
+    if (!bypassed?.some((one) => one.bucket === bucket && one.rule === rule)) bypassed?.push(warning);
     if (this.#warn === undefined || this.#warned.has(`${bucket}/${rule}`)) return;
     this.#warned.add(`${bucket}/${rule}`);
     this.#warn(warning);

@@ -61,7 +61,7 @@ export class BucketRules {
     if (settings?.copyOf !== undefined) throw readOnlyRefusal(bucket);
     if (isCopy) this.#warnOnce("the bucket is the target of a mirror, and may now differ from its source", bucket);
     if (!isRead && !hasBindingRule(settings))
-      this.#warnOnce("the bucket's settings cannot be read, so writes may pass its rules", bucket);
+      this.#warnOnce("the bucket's settings cannot be read, so writes may bypass its rules", bucket);
   }
 
   /** Call this before a version is stored. @throws QdfsError as `requireWritable`; as `of` if a rule binds all writers */

@@ -106,7 +106,7 @@ const viaLibrary = (write: (client: library.Client, path: string) => Promise<unk
 /** What happens in old-quota, old-lock and old-copy. In the other buckets, all writers behave alike. */
 const BOUND = ["refused", "locked", "refused"];
 const WARNED = ["warned", "warned", "warned"];
-const PASSED = ["stored", "stored", "stored"];
+const BYPASSED = ["stored", "stored", "stored"];
 type Row = [name: string, inOldBuckets: string[], begin: () => Write | Promise<Write>];
 
 const WRITERS: Row[] = [
@@ -127,14 +127,14 @@ const WRITERS: Row[] = [
   ],
   [
     "library-move-directory",
-    PASSED,
+    BYPASSED,
     viaLibrary(async (client, path) => client.moveDirectory(parentOf(await source()), parentOf(path))),
   ],
   ["grpc", WARNED, () => grpc(served.address)],
   ["folder-grpc", WARNED, () => grpc(folderToken)],
   ["folder-library", WARNED, () => open(folderToken).then((client) => (path) => client.put(path, CONTENT))],
-  ["folder-mount", PASSED, () => (path) => mountWrite(folder, path)],
-  ["folder-console", PASSED, folderConsole],
+  ["folder-mount", BYPASSED, () => (path) => mountWrite(folder, path)],
+  ["folder-console", BYPASSED, folderConsole],
 ];
 
 const COMMANDS: Row[] = [
@@ -194,7 +194,7 @@ test("a locked copy or restore of a large file keeps its content and attributes"
 test.each([
   ["recovery", undefined],
   ["rollback", RETENTION.mode],
-] as const)("a %s passes a strict quota with one warning", async (purpose, mode) => {
+] as const)("a %s bypasses a strict quota with one warning", async (purpose, mode) => {
   await store(purpose, { ...STORED.quota, ...STORED.lock, strict: true });
   const warned: string[] = [];
   const client = withBucketRules(admin, served.runtime, purpose, ({ rule }) => warned.push(rule));

@@ -25,7 +25,7 @@ import { PagedListing } from "./listing.ts";
 import { conditionOf, upload } from "./upload.ts";
 
 export interface FilesClientOptions extends OperationOptions {
-  /** Called for each rule of a bucket that a change has passed. */
+  /** Called for each rule of a bucket that a change has bypassed. */
   readonly onWarning?: ((warning: RuleWarning) => void) | undefined;
 }
 

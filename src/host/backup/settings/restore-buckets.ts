@@ -1,5 +1,5 @@
 /**
- * Stores the settings and policies of restored buckets. A restore passes quotas and default retention, so neither affects
+ * Stores the settings and policies of restored buckets. A restore bypasses quotas and default retention, so neither affects
  * objects that are restored afterwards.
  */
 
