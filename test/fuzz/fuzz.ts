@@ -1,6 +1,6 @@
 /**
  * Property-based tests of all code that reads what others wrote. By default the seeds are fixed, so every run is the same.
- * `QDFS_LONG=1 bun test test/fuzz` tries new cases for 10 seconds each, and QDFS_FUZZ_SECONDS sets another time. A failure prints
+ * `npm run test:search -- fuzz` tries new cases for 10 seconds each, and QDFS_FUZZ_SECONDS sets another time. A failure prints
  * its seed and the command that replays it.
  */
 import { expect, test } from "bun:test";
@@ -8,8 +8,9 @@ import { relative, resolve } from "node:path";
 import fc from "fast-check";
 import { codeOf, type ErrorCode } from "../../src/core/base/errors.ts";
 import { LONG } from "../support/long.ts";
+import { SEARCH, SEED } from "../support/seed.ts";
 
-const SECONDS = numberIn(process.env.QDFS_FUZZ_SECONDS) ?? (LONG ? 10 : undefined);
+const SECONDS = numberIn(process.env.QDFS_FUZZ_SECONDS) ?? (SEARCH ? 10 : undefined);
 /** Processor time of a single case. An input that takes more could be used for an attack. */
 const CASE_CPU_MS_MAX = 5_000;
 /** A single case that takes longer hangs. This allows for a slow machine. */
@@ -42,8 +43,7 @@ export function fuzzing(file: string) {
     test(
       name,
       async () => {
-        const seed =
-          numberIn(process.env.QDFS_FUZZ_SEED) ?? (SECONDS ? (Date.now() ^ process.pid) | 0 : Bun.hash.xxHash32(name) | 0);
+        const seed = numberIn(process.env.QDFS_FUZZ_SEED) ?? Bun.hash.xxHash32(name, SEED - 1) | 0;
         const path = process.env.QDFS_FUZZ_PATH;
         const property = fc.asyncProperty(values, async (value) => {
           const [startedMs, startedCpuMs] = [performance.now(), cpuMs()];
@@ -68,7 +68,7 @@ export function fuzzing(file: string) {
 }
 
 function replay(file: string, name: string, seed: number, counterexample: string | null): string {
-  const long = LONG ? "QDFS_LONG=1 " : "";
+  const long = `${LONG ? "QDFS_LONG=1 " : ""}${SECONDS ? `QDFS_FUZZ_SECONDS=${SECONDS} ` : ""}`;
   const path = counterexample === null ? "" : `QDFS_FUZZ_PATH=${counterexample} `;
   const where = relative(resolve(import.meta.dir, "../.."), file);
   return `${long}QDFS_FUZZ_SEED=${seed} ${path}bun test ${where} -t ${JSON.stringify(name.replace(/[()[\]{}.*+?^$|\\]/g, "."))}`;

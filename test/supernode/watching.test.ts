@@ -6,7 +6,6 @@ import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
 import type { WatchReply } from "../../src/core/wire/messages.ts";
 import { WatchService } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { ballot, deletedHead, head, ScriptedCluster } from "./scripted-cluster.ts";
 
@@ -185,6 +184,5 @@ test("whatever is listed, erased, read and read again, every version is told, or
     [3, 2],
     [7, 2],
   ]; // and listed once
-  const seed = LONG ? Date.now() | 0 : 1;
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 80 }), run), { numRuns: 3_000, seed, examples: [[deletedTwice]] });
+  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 80 }), run), { numRuns: 3_000, examples: [[deletedTwice]] });
 });

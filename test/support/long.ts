@@ -1,6 +1,6 @@
 /**
  * `npm test` leaves out tests that search for unknown mistakes, and tests that are slow although cheaper ones cover the same.
- * They run with QDFS_LONG=1, as in `npm run test:all`.
+ * They run with QDFS_LONG=1, as in `npm run test:release`.
  */
 export const LONG = process.env.QDFS_LONG === "1";
 

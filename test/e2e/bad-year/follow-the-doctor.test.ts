@@ -7,13 +7,13 @@
 import { expect, test } from "bun:test";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { PATIENCE_MS, until } from "../../support/harness.ts";
+import { SEED } from "../../support/seed.ts";
 import { CheckingClient } from "./checking-client.ts";
 import { OF_ONE_MACHINE, OF_SEVERAL_MACHINES, REPLACE_AFTER_S, WITHOUT_WRITES } from "./events.ts";
 import { note, Operator } from "./operator.ts";
 import { Site, WITH_DISKS } from "./site.ts";
 
 const EVENTS = { ...OF_ONE_MACHINE, ...OF_SEVERAL_MACHINES, ...WITHOUT_WRITES };
-const SEED = Number(process.env.QDFS_SEED ?? Date.now() % 1_000_000);
 const WANTED = process.env.QDFS_EVENTS ?? "3";
 const NAMED = /^\d+$/.test(WANTED) ? undefined : WANTED.split(",");
 const COUNT = NAMED?.length ?? Number(WANTED);

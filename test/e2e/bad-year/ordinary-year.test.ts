@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { run } from "../../../src/tools/run-command.ts";
 import { builtBinary, PATIENCE_MS } from "../../support/harness.ts";
+import { SEED } from "../../support/seed.ts";
 import { TestNetwork } from "../machines.ts";
 import { HARMLESS_EVENTS, STEP_BACK } from "./harmless-events.ts";
 import { note } from "./operator.ts";
@@ -16,7 +17,6 @@ import { Owner } from "./owner.ts";
 import { SingleServer } from "./single-server.ts";
 import { Site, WITH_DISKS } from "./site.ts";
 
-const SEED = Number(process.env.QDFS_SEED ?? Date.now() % 1_000_000);
 const WANTED = process.env.QDFS_EVENTS ?? String(Object.keys(HARMLESS_EVENTS).length);
 const SERIES = /^\d+$/.test(WANTED) ? draw(Number(WANTED)) : WANTED.split(",");
 

@@ -14,10 +14,10 @@ import type { ChaosResult } from "../../../src/verify/chaos/run.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { SEED } from "../../support/seed.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const SEED = process.env.QDFS_SEED ?? String(Math.floor(Math.random() * 1e6));
 /** Time for starting, healing and judging, beside the faults. */
 const MARGIN_MS = 600_000;
 /** A run says when it begins, and then a line for each fault and its end. */
@@ -30,7 +30,7 @@ async function chaos(dir: string, ...args: readonly string[]): Promise<CommandRe
 
 /** The result of a run that must succeed. If it fails, the error shows the run's output. */
 async function endsWell(dir: string, durationSec: number, ...args: readonly string[]): Promise<ChaosResult> {
-  const { exit, stdout, stderr } = await chaos(dir, "--seed", SEED, "--duration", `${durationSec}s`, "--json", ...args);
+  const { exit, stdout, stderr } = await chaos(dir, "--seed", `${SEED}`, "--duration", `${durationSec}s`, "--json", ...args);
   if (exit !== Exit.DONE) throw new Error(`exit ${exit}; again: QDFS_SEED=${SEED}\n${stdout}\n${stderr}`);
   const result: ChaosResult = JSON.parse(stdout.toString());
   process.stderr.write(`chaos, seed ${SEED}: ${JSON.stringify({ ...result.faults, ...result.check })}\n`);
@@ -162,7 +162,7 @@ describe("qdfs chaos", () => {
     async () => {
       using dir = scratch();
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
-      const args = ["chaos", "--duration", "10m", "--seed", SEED, "--keep", "--json"];
+      const args = ["chaos", "--duration", "10m", "--seed", `${SEED}`, "--keep", "--json"];
       await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "pipe", stderr: "pipe" });
       await untilFaults(child.stderr);
       child.kill("SIGINT");
@@ -188,7 +188,7 @@ describe("qdfs chaos", () => {
       using dir = scratch();
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
       // No faults that mount something: with proxies, nobody would be left to unmount it.
-      const args = ["chaos", "--duration", "10m", "--faults", "freeze,kill,cut", "--json"];
+      const args = ["chaos", "--duration", "10m", "--seed", `${SEED}`, "--faults", "freeze,kill,cut", "--json"];
       await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "ignore", stderr: "pipe" });
       await untilFaults(child.stderr);
       expect(processesOf(dir.path).length).toBeGreaterThan(1);

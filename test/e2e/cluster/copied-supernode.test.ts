@@ -1,6 +1,6 @@
 /**
  * The data directory of a SuperNode is copied and used twice, or replaced by an older copy. One SuperNode survives, and the other
- * one ends by itself. No client sees old data. QDFS_LONG=1 runs 24 variants, QDFS_SEED=N runs a single one.
+ * one ends by itself. No client sees old data. QDFS_LONG=1 runs 24 variants, QDFS_VARIANT=N runs a single one.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
@@ -15,13 +15,13 @@ import { RegisterLoad } from "../register-load.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const { QDFS_SEED } = process.env;
+const { QDFS_VARIANT } = process.env;
 /** One with short pauses. */
 const MANY = [57, ...Array.from({ length: 24 }, (_, at) => at + 1)];
-const SEEDS = QDFS_SEED !== undefined ? [Number(QDFS_SEED)] : LONG ? MANY : [];
+const SEEDS = QDFS_VARIANT !== undefined ? [Number(QDFS_VARIANT)] : LONG ? MANY : [];
 const ENDS_WITHIN_MS = 180_000;
 
-test.each(SEEDS)("one of two SuperNodes with the same directory survives (QDFS_SEED=%d)", async (seed) => {
+test.each(SEEDS)("one of two SuperNodes with the same directory survives (QDFS_VARIANT=%d)", async (seed) => {
   const random = seededRandom(seed);
   const isPaused = random.unit() < 0.5; // otherwise it is killed
   const isNodeAway = random.unit() >= 0.5;

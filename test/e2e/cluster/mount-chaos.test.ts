@@ -19,6 +19,7 @@ import { Violations } from "../../../src/verify/sim/violation.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
 import { PATIENCE_MS, startCluster, textOf as storedText } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { SEED } from "../../support/seed.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -166,9 +167,8 @@ test.if(LONG && canMount)("opens and closes of two mounts are linearizable while
   const recorder = new Recorder();
   const ledger = new Ledger(recorder);
   const machines = [one, two].map((mount) => new Machine(mount, ledger));
-  const seed = Math.floor(Math.random() * 2 ** 32);
-  const random = seededRandom(seed);
-  const [timeline, violations] = [[`seed ${seed}`], new Violations()];
+  const random = seededRandom(SEED);
+  const [timeline, violations] = [[`QDFS_SEED=${SEED}`], new Violations()];
   const target = breakable(cluster);
   const say = (text: string) => void timeline.push(text);
   const nemesis = new Nemesis({
@@ -180,7 +180,7 @@ test.if(LONG && canMount)("opens and closes of two mounts are linearizable while
   });
   const kinds = ["kill", "kill-supernode", "freeze"] as const;
   const faulting = nemesis.run(
-    planFaults(seededRandom(seed + 1), { ...target, kinds, rotting: [], fillable: [], impossible: new Set() }),
+    planFaults(seededRandom(SEED + 1), { ...target, kinds, rotting: [], fillable: [], impossible: new Set() }),
   );
 
   let [index, isOver] = [0, false];

@@ -3,12 +3,14 @@
  * data. No request may fail, and none is retried. QDFS_SOAK_SECONDS sets the duration; the disk is turned over every 75 seconds.
  */
 import { expect, test } from "bun:test";
-import { randomBytes, randomInt } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Upload } from "@aws-sdk/lib-storage";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
+import { SEED } from "../../support/seed.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
@@ -20,6 +22,9 @@ const WRITERS = 4;
 /** A key keeps its size. The largest objects are uploaded in parts. */
 const SIZES = [2 * MIB, 4_000, 4 * MIB, 60_000, 12 * MIB, MIB / 2, MIB, 3 * MIB];
 const KEYS_PER_WRITER = SIZES.length * Math.ceil(DISK_BYTES / 3 / WRITERS / SIZES.reduce((a, b) => a + b));
+
+const random = seededRandom(SEED);
+const randomInt = (count: number): number => Math.floor(random.unit() * count);
 
 /** The anonymous memory of a process and its descendants. */
 function memoryMib(pid: number): number {

@@ -62,11 +62,12 @@ describe.if(LONG && canRun).each(["open", "secure"])("through one forwarded port
     expect((await behindTunnel("echo a | qdfs put - /a", grpc, [http])).stderr).toMatch(/no DataNode does.*--grpc/s);
   });
 
-  test.if(kind === "secure")("login saves a token only if the cluster accepts it", async () => {
-    await succeeds(`token=$QDFS_SUPERNODE; unset QDFS_SUPERNODE; qdfs login "$token"; qdfs ls --grpc`);
-    const wrong = await behindTunnel(`qdfs login "\${QDFS_SUPERNODE:0:36}AAAAAAAA\${QDFS_SUPERNODE:44}"`);
-    expect(wrong.stderr).toContain("ACCESS_DENIED");
-  });
+  if (kind === "secure")
+    test("login saves a token only if the cluster accepts it", async () => {
+      await succeeds(`token=$QDFS_SUPERNODE; unset QDFS_SUPERNODE; qdfs login "$token"; qdfs ls --grpc`);
+      const wrong = await behindTunnel(`qdfs login "\${QDFS_SUPERNODE:0:36}AAAAAAAA\${QDFS_SUPERNODE:44}"`);
+      expect(wrong.stderr).toContain("ACCESS_DENIED");
+    });
 
   test("all four mixes run", async () => {
     for (const mix of ["read-heavy", "write-heavy", "balanced", "state-query"]) {

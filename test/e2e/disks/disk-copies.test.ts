@@ -1,7 +1,7 @@
 /**
  * A DataNode's disk that exists twice, or goes back in time, is refused, and no strong read is ever stale (disk-copies.ts).
  *
- * QDFS_LONG=1 runs thirty variants from a random seed. QDFS_SEED=N runs variant N alone, with the same mistake and the same
+ * QDFS_LONG=1 runs thirty variants from QDFS_SEED on. QDFS_VARIANT=N runs variant N alone, with the same mistake and the same
  * faults. The timing of the processes may differ.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
@@ -9,11 +9,12 @@ import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { SEED } from "../../support/seed.ts";
 import { play, type Variant, variantOf } from "../disk-copies.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const { QDFS_SEED } = process.env;
+const { QDFS_VARIANT } = process.env;
 const VARIANTS = 30;
 
 /** disks.test.ts covers an older copy that is put back. */
@@ -48,15 +49,14 @@ function playSeed(seed: number): void {
     try {
       await play(variant);
     } catch (error) {
-      throw new Error(`again: QDFS_SEED=${seed} bun test test/e2e/disks/disk-copies.test.ts`, { cause: error });
+      throw new Error(`again: QDFS_VARIANT=${seed} bun test test/e2e/disks/disk-copies.test.ts`, { cause: error });
     }
   });
 }
 
-if (QDFS_SEED !== undefined) playSeed(Number(QDFS_SEED));
+if (QDFS_VARIANT !== undefined) playSeed(Number(QDFS_VARIANT));
 else {
-  const first = Math.floor(Math.random() * 1e6);
-  for (let at = 0; LONG && at < VARIANTS; at++) playSeed(first + at);
+  for (let at = 0; LONG && at < VARIANTS; at++) playSeed(SEED + at);
   for (const [name, variant] of Object.entries(USUAL)) test.concurrent.if(LONG)(name, () => play(variant));
 }
 

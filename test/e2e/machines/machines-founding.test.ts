@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
+import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { newSecret, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -61,8 +62,8 @@ test.if(WITH_MACHINES).each(ORDERS)(
 test.if(WITH_MACHINES).each([1, 2, 3])(
   "machines that crash at random moments of the first start found one cluster (%i)",
   async (round) => {
-    const seed = Number(process.env.QDFS_SEED ?? Date.now() % 1_000_000) + round;
-    process.stderr.write(`the same pauses again: QDFS_SEED=${seed - round}\n`);
+    const seed = SEED + round;
+    process.stderr.write(`the same pauses again: QDFS_SEED=${SEED}\n`);
     const random = seededRandom(seed);
     await using network = await TestNetwork.create(3);
     const args = [...network.list(3), ...WITH_BUCKET];

@@ -8,6 +8,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
 import { PATIENCE_MS, until } from "../../support/harness.ts";
+import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -85,9 +86,8 @@ test.if(WITH_MACHINES)("one machine grows to three, and three to four, while a c
 });
 
 test.if(WITH_MACHINES)("a growth that is interrupted again and again goes on, and never exposes an open port", async () => {
-  const seed = Number(process.env.QDFS_SEED ?? Date.now() % 1_000_000);
-  process.stderr.write(`the same pauses again: QDFS_SEED=${seed}\n`);
-  const random = seededRandom(seed);
+  process.stderr.write(`the same pauses again: QDFS_SEED=${SEED}\n`);
+  const random = seededRandom(SEED);
   await using network = await TestNetwork.create(3);
   const [node1, node2, node3] = network.machines;
   await node1.start([join(network.mount, "data1"), ...WITH_BUCKET]).ready;

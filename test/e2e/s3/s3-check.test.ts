@@ -1,5 +1,6 @@
 /** `qdfs bench --check` through real gateways, and through HTTP proxies with defects in front of them. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { S3CheckResult } from "../../../src/verify/s3/check.ts";
@@ -7,6 +8,7 @@ import type { S3Request } from "../../../src/verify/s3/service.ts";
 import { startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
+import { SEED } from "../../support/seed.ts";
 import {
   checksThenWrites,
   dropsConditions,
@@ -50,7 +52,10 @@ describe.if(LONG)("qdfs bench --s3 --check", () => {
     ...RARE_DEFECTS.map(
       ([name, defect, feature, verdict]): Case => [
         `10 percent ${name}`,
-        (send) => defect(send, () => Math.random() < 0.1),
+        (send) => {
+          const random = seededRandom(SEED);
+          return defect(send, () => random.unit() < 0.1);
+        },
         feature,
         verdict,
         11,

@@ -145,7 +145,7 @@ export class SimulatedFleet implements Disposable {
   /** All DataNodes have some load, and know how quickly the others answer. */
   async #report(): Promise<void> {
     const { clusterId, generation, version, nodes } = this.#map ?? { nodes: [] };
-    for (let read = 0; read < 5; read++) this.#times.observe(1 + Math.random());
+    for (let read = 0; read < 5; read++) this.#times.observe(1 + read / 5);
     const counts = [...this.#times.counts];
     const reports = nodes.map(async ({ number }) => {
       const peers = nodes.map((peer) => ({

@@ -1,6 +1,6 @@
 /**
  * Fills a real MinIO at random, stops it, and starts qdfs on its directory. The copy is killed at random points. Afterwards, qdfs
- * must answer like MinIO, also to MinIO's users. QDFS_FUZZ_SEED repeats a run, except for the moments of the kills.
+ * must answer like MinIO, also to MinIO's users. QDFS_SEED repeats a run, except for the moments of the kills.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
@@ -15,6 +15,7 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
+import { SEED } from "../../support/seed.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, send, statusOf } from "./requests.ts";
@@ -22,7 +23,6 @@ import { hashesIn, policyOf, statement } from "./writer.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
-const SEED = Number(process.env.QDFS_FUZZ_SEED ?? Date.now() % 1_000_000);
 const STEPS = 500;
 const BUCKETS = ["plain", "super", "versions", "late", "suspended", "locked"];
 const KEYS = ["a", "a.txt", "dir/", "dir/a", "dir/b/c", "x/xl.meta", " s ", "ü/😀", "a+b&c=%20", "w\\e", "public/1", "public/2"];

@@ -16,7 +16,7 @@ if (bug === undefined) throw new Error(`unknown planted bug ${JSON.stringify(nam
 const files = edited(bug);
 
 // The report of a failed property must show whether an expectation has failed, or something else.
-fc.configureGlobal({ includeErrorInReport: true });
+fc.configureGlobal({ ...fc.readConfigureGlobal(), includeErrorInReport: true });
 
 Bun.plugin({
   name: "plant",

@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
+import { SEARCH } from "../../support/seed.ts";
 import { edited } from "./edited.ts";
 import { type Mistake, needsDefaultTest, type UnitTestBug } from "./planted-bug.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
@@ -17,8 +18,8 @@ setDefaultTimeout(3_600_000);
 
 /** Seeds to run with each harmless change. */
 const SEEDS_HARMLESS = 4;
-/** The first bug of a list. All others are long tests. */
-const isUsual = (_: Mistake, index: number): boolean => LONG || index === 0;
+/** The first bug of a list. All others are planted only in a search. */
+const isUsual = (_: Mistake, index: number): boolean => SEARCH || index === 0;
 
 /** Hunts that may still start: one at a time for each processor. */
 let idle = availableParallelism();
@@ -40,7 +41,15 @@ async function forEachItem<T>(run: () => Promise<T>): Promise<T> {
 async function failureOf(bug: UnitTestBug): Promise<string> {
   const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${bug.test}`];
   const long = needsDefaultTest(bug) && { QDFS_LONG: "" };
-  const env = { ...process.env, ...ENGINE, ...long, NO_COLOR: "1", QDFS_PLANT: JSON.stringify(bug) };
+  const env = {
+    ...process.env,
+    ...ENGINE,
+    ...long,
+    NO_COLOR: "1",
+    QDFS_SEARCH: "",
+    QDFS_SEED: undefined,
+    QDFS_PLANT: JSON.stringify(bug),
+  };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdout: "ignore", stderr: "pipe" });
   return (await new Response(child.stderr).text()).replace(/^(\(pass\)| *\d+ \|).*\n/gm, "");
 }
@@ -93,7 +102,7 @@ test.concurrent.if(LONG)("no edit uses a name that its source does not have", as
   expect(errors).toEqual([expect.stringMatching(/^silent: .*noSuchField/)]);
 });
 
-test.concurrent.each(LONG ? [...HARMLESS] : [])("finds nothing wrong with the harmless change $name", async (bug) => {
+test.concurrent.each(SEARCH ? [...HARMLESS] : [])("finds nothing wrong with the harmless change $name", async (bug) => {
   expect(await forEachItem(() => hunt(bug, bug.seed, SEEDS_HARMLESS))).toEqual({ seeds: SEEDS_HARMLESS });
 });
 

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { release } from "node:os";
 import { PATIENCE_MS } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { SEED } from "../../../support/seed.ts";
 import { isDocumented } from "../documented.ts";
 import { Comparison, canCompare } from "./comparison.ts";
 import { DIFFERENCES } from "./differences.ts";
@@ -13,7 +14,7 @@ import { generate, KINDS } from "./generate.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
-const { QDFS_POSIX_SEED: SEED, QDFS_POSIX_PROGRAM: PROGRAM } = process.env;
+const { QDFS_POSIX_SEED: REPLAYED, QDFS_POSIX_PROGRAM: PROGRAM } = process.env;
 const COMMAND = "bun test test/frontends/mount/differential -t replay";
 const LINUX = `${/^\d+\.\d+/.exec(release())?.[0]}.0`;
 const SEARCH_MS = 60_000;
@@ -67,11 +68,11 @@ describe.if(canCompare)("a mount behaves like the local disk", () => {
       expect(await comparison.resultOf(program.split("; "))).toBe(result);
     });
 
-  test.if(LONG)("in new random programs", async () => {
+  test.if(LONG)("in more random programs", async () => {
     const deadlineMs = performance.now() + SEARCH_MS;
-    for (let seed = Math.floor(Math.random() * 2 ** 32); performance.now() < deadlineMs; seed++) await checkSeed(seed);
+    for (let seed = SEED * 1_000; performance.now() < deadlineMs; seed++) await checkSeed(seed);
   });
 
-  if (SEED !== undefined) test("in the replay of a seed", () => checkSeed(Number(SEED)));
+  if (REPLAYED !== undefined) test("in the replay of a seed", () => checkSeed(Number(REPLAYED)));
   if (PROGRAM !== undefined) test("in the replay of a program", () => checkProgram(PROGRAM));
 });

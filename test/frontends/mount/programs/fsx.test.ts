@@ -5,12 +5,11 @@ import { join } from "node:path";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import { runCommand } from "../../../../src/tools/run-command.ts";
 import { PATIENCE_MS, scratch } from "../../../support/harness.ts";
+import { SEED } from "../../../support/seed.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
 
 setDefaultTimeout(PATIENCE_MS);
-
-const SEED = process.env.QDFS_FSX_SEED ?? String(Math.floor(Math.random() * 2 ** 32));
 
 /** `invalidate` and `posix_fadvise` drop the kernel's pages, so that reads reach the mount. */
 const WEIGHTS = `read = 10
@@ -45,10 +44,10 @@ describe.if(await canRun("fsx"))("fsx", () => {
     using dir = scratch();
     const settings = join(dir.path, "fsx.toml");
     await writeFile(settings, `flen = ${sizeBytes}\n[opsize]\nmax = ${stepBytes}\n[weights]\n${WEIGHTS}\n`);
-    const replay = `replay: QDFS_LONG=1 QDFS_FSX_SEED=${SEED} bun test test/frontends/mount/programs/fsx.test.ts`;
+    const replay = `replay: QDFS_LONG=1 QDFS_SEED=${SEED} bun test test/frontends/mount/programs/fsx.test.ts`;
     // The same seed makes the same file on the local disk.
     for (const place of [dir, a]) {
-      const args = ["-f", settings, "-S", SEED, "-N", String(steps), "-P", dir.path, join(place.path, name)];
+      const args = ["-f", settings, "-S", String(SEED), "-N", String(steps), "-P", dir.path, join(place.path, name)];
       const { exit, stderr } = await runCommand("fsx", args, { env: process.env, timeoutMs: PATIENCE_MS });
       expect(exit, `${replay}\n${stderr.slice(0, 2_000)}\n…\n${stderr.slice(-4_000)}\n${a.log}`).toBe(0);
     }

@@ -1,5 +1,5 @@
 /**
- * Each client library goes through the life of a bucket with its default settings. QDFS_SDKS_NEWEST=1 installs the newest
+ * Each client library goes through the life of a bucket with its default settings. `npm run test:search` installs the newest
  * versions instead of the pinned ones. QDFS_SDKS_MINIO=1 runs the programs against MinIO, which shows whose fault a failure is.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../../src/tools/repository.ts";
 import { makeTree, scratch } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
+import { SEARCH } from "../../../support/seed.ts";
 import { installClients } from "../clients/install.ts";
 import { CLIENTS } from "./all-clients.ts";
 import type { Client, InstalledClient } from "./client.ts";
@@ -20,7 +21,7 @@ import { problemsIn } from "./verdict.ts";
 
 setDefaultTimeout(1_200_000); // a test may have to download and compile its client
 
-const NEWEST = Boolean(process.env.QDFS_SDKS_NEWEST);
+const NEWEST = SEARCH;
 const ON_MINIO = Boolean(process.env.QDFS_SDKS_MINIO);
 const SETTINGS = [
   { title: "over HTTP", scheme: "http", isRestricted: false },

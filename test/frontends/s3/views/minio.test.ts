@@ -7,13 +7,13 @@ import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { viewName } from "../../../../src/frontends/buckets/view-name.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { LONG } from "../../../support/long.ts";
+import { SEED } from "../../../support/seed.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { installClients } from "../clients/install.ts";
 import type { Access } from "../minio/peer.ts";
 import { startMinio } from "../minio/server.ts";
 import { ServedS3 } from "../served.ts";
 
-const SEED = Number(process.env.QDFS_VIEW_SEED ?? Date.now() % 1_000_000);
 const [CHANGES, MOMENTS, Bucket] = [600, 6, "history"];
 const KEYS = ["", "a/", "a/deep/", "b c/", "ü/"].flatMap((folder) => ["1", "2", "x+y"].map((name) => folder + name));
 const CHANGE = fc.record({
@@ -91,7 +91,7 @@ test.if(LONG)(
       expect(expected.listed).toContainEqual(expect.stringMatching(/^first 70000 \w{32} change -1$/));
       const paging = ["--s3-list-chunk=2", `--s3-list-version=${1 + (index % 2)}`, ...(index < 3 ? ["--disable=ListR"] : [])];
       const found = await readByRclone(qdfs.gateway, viewName({ bucket: Bucket, atMs }), ...paging);
-      expect(found, `QDFS_VIEW_SEED=${SEED}`).toEqual(expected);
+      expect(found, `QDFS_SEED=${SEED}`).toEqual(expected);
     }
   },
   600_000,
