@@ -1,4 +1,4 @@
-# Runs the long tests, longer fuzzing, new simulator seeds and the newest S3 clients. See docs/internals/testing.md.
+# Runs the release gate, and searches for new bugs. See docs/internals/testing.md.
 name: nightly
 on:
   schedule:
@@ -8,7 +8,10 @@ permissions:
   contents: read
 concurrency: nightly
 jobs:
-  long-tests:
+  gate:
+    uses: ./.github/workflows/gate.yml
+
+  search:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
@@ -17,19 +20,22 @@ jobs:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
-      # The tests install other programs, such as S3 clients, with micromamba.
+          node-version: lts/*
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo env "PATH=$PATH" .ci/nightly
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-search-${{ github.run_attempt }}
+          path: build/tests
 
-  # A new version of an S3 client library may have a new default that qdfs refuses.
-  newest-sdks:
+  newest-node:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: lts/*
-      - uses: mamba-org/setup-micromamba@v2
-      - run: sudo env "PATH=$PATH" QDFS_SDKS_NEWEST=1 npm run test:all -- sdks
+          node-version: latest
+      - run: npm install --global npm@latest
+      - run: npm test

@@ -11,35 +11,11 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  # What earlier releases stored must open, their clients must work, and servers must be able to go back.
-  upgrades:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 100
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the tests build earlier releases
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      # The tests install MinIO and S3 clients with micromamba.
-      - uses: mamba-org/setup-micromamba@v2
-      - run: sudo env "PATH=$PATH" npm run test:all -- upgrades
-
-  # Every S3 client library that the manual lists must work with its default settings.
-  sdks:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
-      - run: sudo env "PATH=$PATH" npm run test:all -- sdks
+  gate:
+    uses: ./.github/workflows/gate.yml
 
   build:
-    needs: [test, upgrades, sdks]
+    needs: [test, gate]
     strategy:
       matrix:
         # Each Linux executable comes from its own architecture, where it is compiled to machine code.
@@ -91,6 +67,7 @@ jobs:
       - run: npm run setup
       - uses: actions/download-artifact@v4
         with:
+          pattern: qdfs-*
           path: dist
           merge-multiple: true
       - run: npm run release:publish -- dist ${{ github.event_name != 'push' && '--dry-run' || '' }}

@@ -30,16 +30,3 @@ jobs:
           node-version: 20
       # As a new contributor runs it: without root, and without anything in HOME.
       - run: env -i "PATH=$PATH" "HOME=$(mktemp -d)" npm test
-
-  newest-node:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: latest
-      - run: npm install --global npm@latest
-      - run: npm test
-      # Types `npm start` and the manual's install lines in fresh clones, without root.
-      - run: QDFS_LONG=1 node_modules/.bin/bun test test/install/npm.test.ts

@@ -1,4 +1,4 @@
-/** What `npm test`, `npm run test:unit` and `npm run test:all` share in how they call `bun test`. */
+/** What `npm test`, `npm run test:unit` and the long tests share in how they call `bun test`. */
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { withTimeout } from "../core/base/concurrency/timeout.ts";

@@ -1,4 +1,7 @@
-/** Types `npm start` and the manual's install lines with the Node.js and npm that are on the PATH. It needs no root. */
+/**
+ * Types `npm start` and the manual's install lines with the Node.js and npm that are on the PATH. A search uses the newest ones.
+ * It needs no root.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,10 +9,13 @@ import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
-import { block, get, put, RunningProcess } from "./shell.ts";
+import { SEARCH } from "../support/seed.ts";
+import { bash, block, get, put, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, User } from "./user.ts";
 
 const guide = (name: string): string => block("docs/start/install.md", name);
+/** Each install from a git URL compiles the same sources again. The clone has already compiled them to machine code. */
+const QUICK = "export QDFS_QUICK_BUILD=1";
 
 let scratch: string;
 beforeAll(() => {
@@ -30,15 +36,25 @@ test("the package's command says when the executable is missing, or is for anoth
   await expect(qdfs()).rejects.toThrow("was made on Linux s390x");
 });
 
+/** Returns a PATH that begins with conda-forge's newest Node.js, and the newest npm. */
+async function installNewestNode(prefix: string): Promise<string> {
+  await new RunningProcess(["micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge", "nodejs"]).ok();
+  const env = { ...process.env, PATH: `${prefix}/bin:${process.env.PATH}`, npm_config_prefix: prefix };
+  console.info(await new RunningProcess(bash("npm install --global npm@latest; node --version; npm --version"), { env }).ok());
+  return env.PATH;
+}
+
 describe.if(LONG)("installation with npm", () => {
   let commit: string;
-  beforeAll(() => {
+  let path: string | undefined;
+  beforeAll(async () => {
+    if (SEARCH) path = await installNewestNode(join(scratch, "node"));
     commit = commitSources(join(scratch, "clone"));
   });
 
   /** All users share one clone, which gets built. For a git URL, npm clones it again, and so starts from nothing. */
   function userWithClone(): User {
-    const user = new User(scratch);
+    const user = new User(scratch, path);
     symlinkSync(join(scratch, "clone"), join(user.home, "qdfs"));
     return user;
   }
@@ -73,7 +89,7 @@ describe.if(LONG)("installation with npm", () => {
     expect(await user.run(guide("tarball"))).toEndWith(`${VERSION} (commit ${commit})\n`);
     await expectCommandWorks(user, "qdfs");
 
-    const programmer = new User(scratch);
+    const programmer = new User(scratch, path);
     const install = block("docs/guides/library.md", "install")
       .replace(/^npm pack .*/, "")
       .replace("./", `${user.home}/`);
@@ -87,14 +103,14 @@ describe.if(LONG)("installation with npm", () => {
 
   test("a git URL gives the command globally", async () => {
     const user = userWithClone();
-    expect(await user.run(guide("git"))).toEndWith(`${VERSION} (commit ${commit})\n`);
+    expect(await user.run(`${QUICK}\n${guide("git")}`)).toEndWith(`${VERSION} (commit ${commit})\n`);
     await expectCommandWorks(user, "qdfs");
   });
 
   test("a git URL gives the command and the library in a project, also with NODE_ENV=production", async () => {
     const user = userWithClone();
     const commands = guide("git").replace("--global ", "").replace(/^qdfs/m, "npx qdfs");
-    expect(await user.run(`echo {} > package.json; export NODE_ENV=production\n${commands}`, "app")).toContain(commit);
+    expect(await user.run(`echo {} > package.json; ${QUICK} NODE_ENV=production\n${commands}`, "app")).toContain(commit);
     await expectCommandWorks(user, "node_modules/.bin/qdfs", "app");
   });
 });

@@ -27,9 +27,9 @@ test("the release notes are one entry of the changelog, with absolute links", ()
 
 test("the workflow tests, builds and publishes in order, and takes each file from one build", async () => {
   const { jobs } = await import(join(ROOT, ".github/workflows/release.yml"));
-  expect([jobs.build.needs, jobs.publish.needs]).toEqual([["test", "upgrades", "sdks"], "build"]);
-  expect(jobs.upgrades.steps.at(-1).run).toEndWith("npm run test:all -- upgrades");
-  expect(jobs.sdks.steps.at(-1).run).toEndWith("npm run test:all -- sdks");
+  expect([jobs.build.needs, jobs.publish.needs]).toEqual([["test", "gate"], "build"]);
+  const gate = await import(join(ROOT, jobs.gate.uses));
+  expect(JSON.stringify(gate.jobs)).toMatch(/npm run test:release -- \$\{\{ matrix.part \}\}"/);
   const { scripts } = await import(join(ROOT, "package.json"));
   const called = JSON.stringify(jobs).match(/(?<=npm run )release[\w:-]*/g) ?? [];
   expect(called.filter((name) => name in scripts)).toEqual(["release", "release:check-image", "release:publish"]);

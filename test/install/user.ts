@@ -28,7 +28,7 @@ export class User {
   readonly #env: Record<string, string | undefined>;
 
   /** Users with the same `scratch` share npm's cache, so that every package is downloaded once. */
-  constructor(scratch: string) {
+  constructor(scratch: string, PATH = process.env.PATH) {
     const root = mkdtempSync(join(scratch, "user-"));
     this.home = join(root, "home");
     for (const name of ["home", "bin"]) mkdirSync(join(root, name));
@@ -36,7 +36,7 @@ export class User {
     mkdirSync(join(root, "system/lib"), { recursive: true });
     chmodSync(join(root, "system/lib"), 0o555);
     const programs = new Set([...readdirSync("/usr/bin").filter((name) => !ABSENT.test(name)), "node", "npm", "npx"]);
-    for (const name of programs) symlinkSync(Bun.which(name) ?? join("/usr/bin", name), join(root, "bin", name));
+    for (const name of programs) symlinkSync(Bun.which(name, { PATH }) ?? join("/usr/bin", name), join(root, "bin", name));
     this.#env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
       HOME: this.home,

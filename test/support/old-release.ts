@@ -1,6 +1,7 @@
 /** Builds the executables of the releases, for tests of upgrades. */
-import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { run } from "../../src/tools/run-command.ts";
 import { scratch } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
@@ -19,22 +20,23 @@ export const RELEASE_0_5_0 = { commit: "98b6e87b", level: 4 } as const;
 /** This release adds provisioning files, strict buckets and the role `editor`, and knows store level 4. */
 export const RELEASE_0_6_0 = { commit: "95bd672f", level: 4 } as const;
 
+const BUILD = `commit=$1 dir=$2 built=$3
+  if [ -e "$built" ]; then exit; fi
+  git archive --output "$dir/source.tar" "$commit" || { echo "in a shallow clone, run: git fetch --unshallow"; exit 1; }
+  cd "$dir"
+  tar -xf source.tar
+  npm run build
+  cp dist/qdfs "$built.$$"
+  mv "$built.$$" "$built"`;
+
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {
   const built = join(ROOT, "build", `qdfs-${commit}`);
   if (existsSync(built)) return built;
   using dir = scratch();
-  const archive = join(dir.path, "source.tar");
-  run(["git", "archive", "--output", archive, commit], ROOT, "a shallow clone has no old commits: run `git fetch --unshallow`");
-  run(["tar", "-xf", archive], dir.path);
-  run(["npm", "run", "build"], dir.path);
   mkdirSync(join(ROOT, "build"), { recursive: true });
-  copyFileSync(join(dir.path, "dist/qdfs"), `${built}.new`);
-  renameSync(`${built}.new`, built);
+  // Several test files may need a release at once, and only the first builds it. macOS has no flock.
+  const lock = Bun.which("flock") === null ? [] : ["flock", `${built}.lock`];
+  run([...lock, "sh", "-ec", BUILD, "build", commit, dir.path, built], ROOT);
   return built;
-}
-
-function run(command: readonly string[], cwd: string, hint = ""): void {
-  const { exitCode, stderr } = Bun.spawnSync([...command], { cwd, stdout: "ignore", stderr: "pipe" });
-  if (exitCode !== 0) throw new Error(`${command.join(" ")}: exit ${exitCode}: ${stderr.toString().slice(-600)}${hint}`);
 }

@@ -1,0 +1,28 @@
+# Runs all long tests with fixed seeds. See docs/internals/testing.md.
+name: gate
+on: workflow_call
+permissions:
+  contents: read
+jobs:
+  gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [simulator, machines, faults, releases, commands, sdks, gateway, mount, power, install, fuzz, others]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests of upgrades build earlier releases
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # The tests install other programs, such as S3 clients, with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo env "PATH=$PATH" npm run test:release -- ${{ matrix.part }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.part }}-${{ github.run_attempt }}
+          path: build/tests
