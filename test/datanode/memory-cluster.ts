@@ -123,6 +123,13 @@ export class MemoryCluster {
     this.runtime.advance(10);
   }
 
+  /** Replaces the SuperNode with a new one, as `--recover-from` does. */
+  recoverSuperNode(): void {
+    const addresses = this.map.nodes.map(({ grpc }) => grpc);
+    this.crashSuperNode();
+    this.#cluster.replaceSuperNode(addresses);
+  }
+
   /** Its calls never end. */
   crashClient(name: string): void {
     for (const host of this.#cluster.clientHosts) if (host.name === name) this.#cluster.kill(host, "kill");

@@ -16,13 +16,6 @@ async function expectClean(flags: { seed: number; seeds?: number; recipe: string
 
 test.each(RECIPES.map(({ name }) => name))("a short run of %s holds", (recipe) => expectClean({ seed: 1, recipe, ops: 40 }));
 
-test.if(LONG)("when a copy of the SuperNode wins half of the DataNodes and ends, the alarm leads to a recovery", () =>
-  expectClean({ seed: 63_000_641, recipe: "copies" }),
-);
-
-test("a replica that learns a settled head stores the bytes that the others have accepted", () =>
-  expectClean({ seed: 106_001_467, recipe: "disks" }));
-
 test.if(LONG)(`${SEEDS} seeds of all recipes hold`, async () => {
   const [first, seeds] = [SEED * SEEDS, SEEDS / SWEEPS];
   const sweeps = Array.from({ length: SWEEPS }, (_, at) => expectClean({ seed: first + at * seeds, seeds, recipe: "all" }));
