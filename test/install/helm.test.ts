@@ -3,12 +3,13 @@
  * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { buildImage } from "../../src/tools/release/image.ts";
 import { DIST, ROOT } from "../../src/tools/repository.ts";
+import { builtBinary } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -100,8 +101,10 @@ function step(name: string, body: () => Promise<void>): void {
 async function imageArchive(): Promise<string> {
   const name = `qdfs-${VERSION}-linux-x64.oci.tar`;
   if (process.env.QDFS_RELEASE !== undefined) return realpathSync(join(process.env.QDFS_RELEASE, name));
-  await new RunningProcess(["npm", "run", "prepare"], { cwd: ROOT }).ok();
-  buildImage(join(DIST, "qdfs"), join(scratch, name), directory());
+  const executable = builtBinary();
+  mkdirSync(DIST, { recursive: true });
+  await new RunningProcess([process.execPath, "src/tools/build-package.ts"], { cwd: ROOT }).ok();
+  buildImage(executable, join(scratch, name), directory());
   return join(scratch, name);
 }
 
