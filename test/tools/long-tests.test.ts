@@ -8,6 +8,7 @@ import { Results } from "../../src/tools/long-tests/results.ts";
 import { pendingFiles, report, runPending, type Suite } from "../../src/tools/long-tests/suite.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
+import { LONG } from "../support/long.ts";
 import { until } from "../support/patience.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
@@ -101,6 +102,14 @@ test("a file that passes leaves no process", async () => {
   await runPending(suite);
   expect(report(suite)).toBe(true);
   await childHasEnded(suite.root);
+});
+
+test.if(LONG)("a process that ignores SIGTERM gets time to clean up, and is then killed", async () => {
+  const script = "trap '' TERM; (sleep 3; touch out.clean; exec sleep 9999) >&- 2>&- & echo $! > out.pid";
+  const suite = suiteOf({ cleans: `Bun.spawnSync(["sh", "-c", "${script}"]); ${PASSES}` });
+  await runPending(suite);
+  await childHasEnded(suite.root);
+  expect(existsSync(join(suite.root, "out.clean"))).toBe(true);
 });
 
 test("each edit and each new file gives the checkout another name than its commit", () => {

@@ -15,10 +15,12 @@ export interface FileOptions {
 }
 
 /**
- * Runs its arguments, and kills the process group when standard input closes. This works even if the runner gets SIGKILL.
- * The processes that keep the tests' disks mounted leave the group on purpose, and unmount them when their test has ended.
+ * Runs its arguments, and ends the process group when standard input closes. This works even if the runner gets SIGKILL.
+ * The pause lets the tests' own cleanup processes unmount their disks, and lets Docker stop its containers.
  */
-const WATCHED = 'exec 3<&0 </dev/null; ( (read -r _ <&3; kill -KILL 0) & ); exec "$@" 3<&-';
+const WATCHED = `exec 3<&0 </dev/null
+  ( (trap '' TERM; read -r _ <&3; kill -KILL $$; kill -TERM 0; sleep 15; kill -KILL 0) 2>/dev/null & )
+  exec "$@" 3<&-`;
 
 interface TestCase {
   readonly "@name": string;

@@ -27,7 +27,7 @@ function mayMount(): boolean {
 }
 
 /** Waits for the end of its input. Forcing ends the connection, and so the mount's process and all who wait for it. */
-const CLEAN_UP = `read -r line
+const CLEAN_UP = `trap '' TERM; read -r line
 while umount -c -f -l "$0" || fusermount3 -u -z "$0"; do :; done 2>/dev/null
 rmdir "$0"`;
 
