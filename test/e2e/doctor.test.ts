@@ -127,23 +127,24 @@ describe("qdfs doctor", () => {
   test.if(LONG)("a node that dies again and again is held back for a while, however it is restarted", async () => {
     await using cluster = await startCluster();
     await putText(cluster, "/a", "x");
-    // A death counts only if the SuperNode has had a heartbeat of that process.
-    for (let times = 0; times < 30 && (await cluster.rows<{ flaps: number }>(["nodes"]))[1].flaps < 3; times++) {
+    const node = async () => (await cluster.rows<{ flaps: number; heldForMs: number }>(["nodes"]))[1];
+    // A death counts only if the SuperNode has had a heartbeat of that process. On a busy machine, the hold may also end before
+    // all answers are in. The node then dies once more, which doubles the hold.
+    const { findings, metrics, held } = await until(async () => {
       await cluster.node(1).stop("SIGKILL");
       await cluster.node(1).start();
-    }
-    // The hold lasts only FLAP_HOLD_MS. On a busy machine, that is too short to ask one after the other.
-    const [{ findings }, [, held], metrics] = await Promise.all([
-      diagnosed(cluster, ({ kinds }) => kinds.includes("node-flapping")),
-      cluster.rows<{ id: string; state: string; flaps: number; heldForMs: number; leads: number }>(["nodes"]),
-      fetch(`http://${cluster.supernode.ready.http}/metrics`).then((response) => response.text()),
-    ]);
+      if ((await node()).heldForMs === 0) return false;
+      const { findings } = await examined(cluster);
+      const metrics = await (await fetch(`http://${cluster.supernode.ready.http}/metrics`)).text();
+      const held = await node();
+      return held.heldForMs > 0 && { findings, metrics, held };
+    }, "dn-2 is held back");
     expect(findings.find(({ kind }) => kind === "node-flapping")?.what).toStartWith(
-      "dn-2 is flapping: it failed and returned 3 times recently",
+      `dn-2 is flapping: it failed and returned ${held.flaps} times recently`,
     );
-    expect(held).toMatchObject({ id: "dn-2", state: "up", flaps: 3, leads: 0 });
-    expect(held?.heldForMs).toBeGreaterThan(0);
-    expect(held?.heldForMs).toBeLessThanOrEqual(FLAP_HOLD_MS);
+    expect(held).toMatchObject({ id: "dn-2", state: "up", leads: 0 });
+    expect(held.flaps).toBeGreaterThanOrEqual(3);
+    expect(held.heldForMs).toBeLessThanOrEqual(FLAP_HOLD_MS * 2 ** (held.flaps - 3));
     expect(metrics).toContain('qdfs_node_held{node="dn-2"} 1');
     await putText(cluster, "/a", "y"); // it still serves
     await diagnosed(cluster, ({ healthy }) => healthy);

@@ -8,9 +8,10 @@ import { endWithThisProcess } from "../../src/tools/children.ts";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster.ts";
 import type { CommandOptions, CommandResult } from "../../src/tools/run-command.ts";
 import { LONG } from "./long.ts";
+import { HANG_MS } from "./patience.ts";
 import { removeTree } from "./temporary-dirs.ts";
 
-/** For hooks. Real processes are slow on a busy machine. */
+/** For programs that a test runs. Real processes are slow on a busy machine. */
 export const PATIENCE_MS = 600_000;
 
 /** Short-lived processes lose more time to the engine's better compilers than they save. */
@@ -84,7 +85,7 @@ type Look<Found> = Found | false | undefined;
 export async function until<Found>(
   look: () => Look<Found> | Promise<Look<Found>>,
   what: string,
-  timeoutMs = 180_000,
+  timeoutMs = HANG_MS,
 ): Promise<Found> {
   const endMs = performance.now() + timeoutMs;
   while (performance.now() < endMs) {

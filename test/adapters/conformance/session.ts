@@ -11,7 +11,7 @@ import type { Caller, LamportCounter, Runtime, Session, SessionDialer, SessionHa
 import { failureAnswer } from "../../../src/core/wire/failure.ts";
 import type { AnswerBody, Chosen, Hello, Request, RequestBody } from "../../../src/core/wire/messages.ts";
 import { LONG } from "../../support/long.ts";
-import { atOnceMs } from "../../support/patience.ts";
+import { atOnceMs, HANG_MS } from "../../support/patience.ts";
 
 export interface SessionWorld {
   readonly runtime: Runtime;
@@ -112,7 +112,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
         echo.request(asked, answer, caller);
       };
       await scene({ request }, async ({ world, dialer, address }) => {
-        await world.until(dialer.session(address).call(1, readOf("/a"), 5000));
+        await world.until(dialer.session(address).call(1, readOf("/a"), HANG_MS));
         expect(callers).toEqual([{ address: expect.stringMatching(/./), node: 4, storeLevel: 0 }]);
       });
     });
@@ -126,7 +126,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         const session = dialer.session(address);
-        const calls = Array.from({ length: 100 }, (_, index) => session.call(1, readOf(`/file ${index}`), 5000));
+        const calls = Array.from({ length: 100 }, (_, index) => session.call(1, readOf(`/file ${index}`), HANG_MS));
         const answers = await world.until(Promise.all(calls));
         expect(answers.map(({ held }) => Buffer.from(held?.content ?? NONE).toString())).toEqual(
           calls.map((_, index) => `/file ${index}`),
@@ -152,7 +152,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
           inline: true,
           content: Buffer.alloc(70_000, 9),
         };
-        const answer = await world.until(dialer.session(address).call(12, { accept }, 5000));
+        const answer = await world.until(dialer.session(address).call(12, { accept }, HANG_MS));
         expect(seen[0]?.configuration).toBe(12);
         expect(seen[0]?.accept?.path).toBe(accept.path);
         expect({ ...seen[0]?.accept?.ballot }).toEqual(BALLOT);
@@ -172,10 +172,10 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         const session = dialer.session(address);
-        const error = await world.until(session.call(1, readOf("/known"), 5000).catch((caught) => caught));
+        const error = await world.until(session.call(1, readOf("/known"), HANG_MS).catch((caught) => caught));
         expect(error).toBeInstanceOf(QdfsError);
         expect([error.code, error.message, error.details]).toEqual(["CONFLICT", "too slow", { tries: 3 }]);
-        expect(await code(world, session.call(1, readOf("/strange"), 5000))).toBe("BUG");
+        expect(await code(world, session.call(1, readOf("/strange"), HANG_MS))).toBe("BUG");
       });
     });
 
@@ -187,12 +187,12 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         const session = dialer.session(address);
-        await world.until(session.call(1, readOf("/warm"), 5000));
+        await world.until(session.call(1, readOf("/warm"), HANG_MS));
         const startMs = world.runtime.clock.monotonicMs();
         expect(await code(world, session.call(1, readOf("/late"), 70))).toBe("NODE_SILENT");
         expect(world.runtime.clock.monotonicMs() - startMs).toBeWithin(65, atOnceMs(world, 160, 60_000));
         for (const run of late) run();
-        const answer = await world.until(session.call(1, readOf("/next"), 5000));
+        const answer = await world.until(session.call(1, readOf("/next"), HANG_MS));
         expect(Buffer.from(answer.held?.content ?? NONE).toString()).toBe("/next");
       });
     });
@@ -200,8 +200,8 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
     test("a request without a body is refused, and the session continues", async () => {
       await scene({}, async ({ world, dialer, address }) => {
         const session = dialer.session(address);
-        expect(await code(world, session.call(1, {}, 5000))).toBe("BAD_REQUEST");
-        expect(await code(world, session.call(1, readOf("/a"), 5000))).toBeUndefined();
+        expect(await code(world, session.call(1, {}, HANG_MS))).toBe("BAD_REQUEST");
+        expect(await code(world, session.call(1, readOf("/a"), HANG_MS))).toBeUndefined();
       });
     });
   });
@@ -210,12 +210,14 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
     test("calls of one turn are sent in one batch, and so are their answers", async () => {
       await scene({}, async ({ world, dialer, address, serverCounter, clientCounter }) => {
         const session = dialer.session(address);
-        await world.until(session.call(1, readOf("/warm"), 5000));
+        await world.until(session.call(1, readOf("/warm"), HANG_MS));
         const counts: { readonly requests: number; readonly answers: number }[] = [];
         // On a slow machine a ping may come in between, but not every time.
         while (counts.length < 5 && !counts.some(({ requests, answers }) => requests === 1 && answers <= 2)) {
           const [atServer, atClient] = [serverCounter.observed, clientCounter.observed];
-          await world.until(Promise.all(Array.from({ length: 1000 }, (_, index) => session.call(1, readOf(`/${index}`), 5000))));
+          await world.until(
+            Promise.all(Array.from({ length: 1000 }, (_, index) => session.call(1, readOf(`/${index}`), HANG_MS))),
+          );
           counts.push({ requests: serverCounter.observed - atServer, answers: clientCounter.observed - atClient });
         }
         const { requests, answers } = counts.at(-1) ?? { requests: 0, answers: 0 };
@@ -227,10 +229,10 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
     test("Lamport counters are merged in both directions", async () => {
       await scene({}, async ({ world, dialer, address, serverCounter, clientCounter }) => {
         const session = dialer.session(address);
-        await world.until(session.call(1, readOf("/a"), 5000));
+        await world.until(session.call(1, readOf("/a"), HANG_MS));
         expect(clientCounter.current()).toBe(50);
         clientCounter.observe(77);
-        await world.until(session.call(1, readOf("/a"), 5000));
+        await world.until(session.call(1, readOf("/a"), HANG_MS));
         expect(serverCounter.current()).toBe(77);
       });
     });
@@ -240,14 +242,14 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       const chosen = (hint: Chosen): void => void hints.push(hint.path);
       await scene({ chosen }, async ({ world, dialer, address, serverCounter }) => {
         const session = dialer.session(address);
-        await world.until(session.call(1, readOf("/warm"), 5000));
+        await world.until(session.call(1, readOf("/warm"), HANG_MS));
         const before = serverCounter.observed;
         /** On a real clock, pings may come in between. */
         const batches = (): number => (world.runtime instanceof FakeRuntime ? serverCounter.observed - before : hints.length);
         const ballot = { ...BALLOT, node: 4 };
         session.hint({ path: "/of-another-node", ballot: BALLOT }); // ignored
         session.hint({ path: "/rides", ballot });
-        await world.until(session.call(1, readOf("/a"), 5000));
+        await world.until(session.call(1, readOf("/a"), HANG_MS));
         expect([hints, batches()]).toEqual([["/rides"], 1]);
         session.hint({ path: "/alone", ballot });
         await world.pass(HINT_DELAY_MS + 30);
@@ -263,12 +265,12 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
         const session = dialer.session(address);
         expect([session.state, session.address]).toEqual(["connecting", address]);
         expect(dialer.session(address)).toBe(session);
-        await world.until(session.call(1, readOf("/a"), 5000));
+        await world.until(session.call(1, readOf("/a"), HANG_MS));
         session.close();
         expect(session.state).toBe("unreachable");
-        expect(await code(world, session.call(1, readOf("/a"), 5000))).toBe("NODE_UNREACHABLE");
+        expect(await code(world, session.call(1, readOf("/a"), HANG_MS))).toBe("NODE_UNREACHABLE");
         expect(dialer.session(address)).not.toBe(session);
-        expect(await code(world, dialer.session(address).call(1, readOf("/a"), 5000))).toBeUndefined();
+        expect(await code(world, dialer.session(address).call(1, readOf("/a"), HANG_MS))).toBeUndefined();
       });
     });
 
@@ -292,9 +294,9 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         const other = dialer.session(address, 2); // the server is node 1
-        expect(await code(world, other.call(1, readOf("/a"), 5000))).toBe("NODE_UNREACHABLE");
+        expect(await code(world, other.call(1, readOf("/a"), HANG_MS))).toBe("NODE_UNREACHABLE");
         expect([other.state, seen.length]).toEqual(["unreachable", 0]);
-        expect(await code(world, dialer.session(address, 1).call(1, readOf("/a"), 5000))).toBeUndefined();
+        expect(await code(world, dialer.session(address, 1).call(1, readOf("/a"), HANG_MS))).toBeUndefined();
         expect(seen.length).toBe(1);
       });
     });
@@ -306,11 +308,11 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
         if (said.clusterId !== "here") throw new QdfsError("WRONG_CLUSTER", `this is "here", not "${said.clusterId}"`);
       };
       await scene({ hello }, async ({ world, dialer, address }) => {
-        await world.until(dialer.session(address).call(1, readOf("/a"), 5000));
+        await world.until(dialer.session(address).call(1, readOf("/a"), HANG_MS));
         expect([hellos.length, hellos[0]?.clusterId, hellos[0]?.node]).toEqual([1, "here", 4]);
         const stranger = world.dialer(new TestCounter(1), () => ({ clusterId: "there", node: 0, version: "" }));
-        expect(await code(world, stranger.session(address).call(1, readOf("/a"), 5000))).toBe("WRONG_CLUSTER");
-        expect(await code(world, stranger.session(address).call(1, readOf("/a"), 5000))).toBe("WRONG_CLUSTER");
+        expect(await code(world, stranger.session(address).call(1, readOf("/a"), HANG_MS))).toBe("WRONG_CLUSTER");
+        expect(await code(world, stranger.session(address).call(1, readOf("/a"), HANG_MS))).toBe("WRONG_CLUSTER");
         stranger.close();
       });
     });
@@ -327,7 +329,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       expect(await code(world, session.call(1, readOf("/a"), 30_000))).toBe("NODE_UNREACHABLE");
       await world.serve(serviceOf({}), address);
       await found(world, session, 1_100);
-      expect(await code(world, session.call(1, readOf("/a"), 5000))).toBeUndefined();
+      expect(await code(world, session.call(1, readOf("/a"), HANG_MS))).toBeUndefined();
       dialer.close();
       world.close();
     });
@@ -338,10 +340,10 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address, kill }) => {
         const session = dialer.session(address);
-        await world.until(session.call(1, readOf("/a"), 5000));
+        await world.until(session.call(1, readOf("/a"), HANG_MS));
         const call = session.call(1, readOf("/never"), 30_000);
         call.catch(() => {});
-        await world.pass(50);
+        await world.until(session.call(1, readOf("/later"), HANG_MS)); // so the earlier call has been sent
         const startMs = world.runtime.clock.monotonicMs();
         kill();
         expect(await code(world, call)).toBe("NODE_SILENT");
@@ -349,7 +351,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
         await world.pass(200);
         await world.serve(serviceOf({}), address);
         await found(world, session, 1_000);
-        expect(await code(world, session.call(1, readOf("/a"), 5000))).toBeUndefined();
+        expect(await code(world, session.call(1, readOf("/a"), HANG_MS))).toBeUndefined();
       });
     });
   });
@@ -395,7 +397,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
           inline: false,
           content: NONE,
         };
-        expect(await code(world, dialer.session(address).call(1, { accept }, 5000))).toBe("BAD_REQUEST");
+        expect(await code(world, dialer.session(address).call(1, { accept }, HANG_MS))).toBe("BAD_REQUEST");
       });
     });
 

@@ -5,6 +5,7 @@ import { OtlpTracer } from "../../../src/adapters/telemetry/otlp-tracer.ts";
 import { HttpRequests } from "../../../src/adapters/transport/http-requests.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import type { Step } from "../../../src/core/ports.ts";
+import { until } from "../../support/patience.ts";
 import { Collector, factOf } from "./collector.ts";
 
 const STEP: Step = { name: "put", kind: "client", parent: undefined, attributes: { "qdfs.path": "/a", "qdfs.requests": 3 } };
@@ -14,17 +15,13 @@ function tracerFor(env: Readonly<Record<string, string>>) {
   const runtime = new FakeRuntime(1);
   const options = otlpOptions(env, "qdfs-test", runtime.log);
   if (options === undefined) throw new Error("there is no collector");
-  return { runtime, tracer: new OtlpTracer(runtime, options, new HttpRequests(runtime)) };
+  // Requests take real time, so their deadlines are on a clock that stands still.
+  return { runtime, tracer: new OtlpTracer(runtime, options, new HttpRequests(new FakeRuntime())) };
 }
 
 /** Waits for real answers while the time of the tracer goes on. */
-async function until(runtime: FakeRuntime, isDone: () => boolean): Promise<void> {
-  const endMs = performance.now() + 60_000;
-  while (!isDone()) {
-    if (performance.now() > endMs) throw new Error("not within a minute");
-    runtime.advance(100);
-    await Bun.sleep(1);
-  }
+async function advanceUntil(runtime: FakeRuntime, isDone: () => boolean): Promise<void> {
+  await until(() => runtime.advanceUntil(isDone, 500), String(isDone));
 }
 
 test("spans reach the collector with their parents, times, facts and outcome", async () => {
@@ -38,7 +35,7 @@ test("spans reach the collector with their parents, times, facts and outcome", a
   });
   await expect(failing).rejects.toThrow(span?.context.slice(0, 36));
   span?.end("ALREADY_EXISTS");
-  await until(runtime, () => collector.spans.length === 2);
+  await advanceUntil(runtime, () => collector.spans.length === 2);
   const [inner, outer] = collector.spans;
   expect(span?.context).toBe(`00-${outer?.traceId}-${outer?.spanId}-01`);
   expect(outer).toMatchObject({ name: "put", kind: 3, service: "files" });
@@ -64,13 +61,13 @@ test("a collector that is down costs a bounded queue and one line in the log, an
   collector.status = 503;
   const { runtime, tracer } = tracerFor({ OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.url}/v1/traces` });
   for (let count = 0; count < 5_000; count += 1) tracer.begin(STEP)?.end("done");
-  await until(runtime, () => collector.headers.length >= 3);
+  await advanceUntil(runtime, () => collector.headers.length >= 3);
   expect(runtime.lines.map((line) => line.slice(line.indexOf("warn"), line.indexOf(" to=")))).toEqual([
     "warn  traces cannot be sent",
   ]);
   expect(tracer.metrics()).toContain('qdfs_trace_spans_total{outcome="dropped"} 904\n');
   collector.status = 200;
-  await until(runtime, () => tracer.metrics().includes('{outcome="sent"} 4096\n'));
+  await advanceUntil(runtime, () => tracer.metrics().includes('{outcome="sent"} 4096\n'));
   expect(new Set(collector.spans.map(({ spanId }) => spanId)).size).toBe(4_096);
 });
 
@@ -82,7 +79,7 @@ test("spans that are redirected to a login page have not arrived", async () => {
   });
   const { runtime, tracer } = tracerFor({ OTEL_EXPORTER_OTLP_ENDPOINT: proxy.url.href });
   tracer.begin(STEP)?.end("OK");
-  await until(runtime, () => runtime.lines.length > 0);
+  await advanceUntil(runtime, () => runtime.lines.length > 0);
   expect(runtime.lines).toEqual([expect.stringContaining("status 302")]);
 });
 

@@ -5,6 +5,7 @@ import descriptor from "protobufjs/ext/descriptor";
 import healthText from "../../../proto/grpc/health/v1/health.proto" with { type: "text" };
 import reflectionText from "../../../proto/grpc/reflection/v1/reflection.proto" with { type: "text" };
 import { tlsNameOf } from "../../../src/core/access/server-names.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 const root = new protobuf.Root();
 protobuf.parse(healthText, root);
@@ -40,7 +41,7 @@ export class StandardClient {
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, answer?: Buffer): void =>
         error ? reject(error) : resolve(answer ?? Buffer.of());
-      this.client.makeUnaryRequest(path, passThrough, passThrough, request, metadata, { deadline: Date.now() + 5000 }, done);
+      this.client.makeUnaryRequest(path, passThrough, passThrough, request, metadata, { deadline: Date.now() + HANG_MS }, done);
     });
   }
 

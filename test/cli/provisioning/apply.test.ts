@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { applyDeclaration } from "../../../src/cli/provisioning/apply.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { PROVISIONED, USERS } from "../../../src/core/base/register-name.ts";
 import { Policies } from "../../../src/frontends/iam/policy/policies.ts";
@@ -12,6 +11,7 @@ import { readUsers } from "../../../src/frontends/iam/users/administration.ts";
 import { inOrder } from "../../../src/frontends/iam/users/changes.ts";
 import { has, rule, stored, storedEarlier } from "../../frontends/iam/oidc/policies.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
 
 const EVERYTHING = readFileSync(join(import.meta.dir, "everything.toml"), "utf8");
@@ -67,7 +67,7 @@ test("a file sets up a secure store, a second run writes nothing, and the export
   expect(await store.versionsOf(...registers)).toEqual(versions);
 
   const { token } = await newToken(store.client, [store.address], { name: "all", role: "writer", prefixes: ["/"], untilMs: 0 });
-  const writer = await connect({ addresses: [token], cacheDir: null });
+  const writer = await patientClient({ addresses: [token] });
   await expect(writer.read(PROVISIONED).finally(() => writer.close())).rejects.toMatchObject({ code: "ACCESS_DENIED" });
 
   const { text, tables, warnings } = await store.exported();

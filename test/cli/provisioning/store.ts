@@ -6,8 +6,8 @@ import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { exportStore, formatChange, shownChange } from "../../../src/cli/provisioning/export.ts";
 import { parseSource } from "../../../src/cli/provisioning/source.ts";
 import { CacheGroup } from "../../../src/client/cluster/cache-group.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { runtime, startStore } from "../../host/backup/restore/store.ts";
+import { patientClient } from "../../support/patient-client.ts";
 
 export const SECRETS = { ANNA_SECRET: "secret-of-anna", BERT_SECRET: "secret-of-bert", KEY_SECRET: "secret-of-the-key" };
 export const ANNA = { accessKey: "anna", secretKey: SECRETS.ANNA_SECRET };
@@ -22,7 +22,7 @@ export async function startProvisioned(options: Parameters<typeof startStore>[0]
   const addresses = [store.address];
   // With a cache group, a change need not wait a second.
   const cacheGroup = new CacheGroup(runtime.random.hex(32), runtime.timers);
-  const client = await connect({ addresses, runtime, cacheDir: null, cacheGroup });
+  const client = await patientClient({ addresses, runtime, cacheGroup });
   const target = { ...administratorOf(client, addresses, runtime), addresses };
   return {
     ...store,

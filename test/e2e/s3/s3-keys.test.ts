@@ -103,9 +103,9 @@ test("everybody sees only their buckets", async () => {
 
 test("a revoked key is refused within a second or so, and so are unknown ones and old signatures", async () => {
   const former = await keyFor("--prefix", "/photos", "--name", "former");
-  await until(async () => (await outcome(former.send("GET", "/photos/old"))) === "200", "the gateway knows the new key", 10_000);
+  await until(async () => (await outcome(former.send("GET", "/photos/old"))) === "200", "the gateway knows the new key");
   await cluster.ok(["token", "revoke", "former"]);
-  await until(async () => (await outcome(former.send("GET", "/photos/old"))).startsWith("403"), "the key is refused", 10_000);
+  await until(async () => (await outcome(former.send("GET", "/photos/old"))).startsWith("403"), "the key is refused");
   expect(await outcome(gateway.as({ accessKey: "nobody", secretKey: "whatever" }).send("GET", "/"))).toBe(
     "403 InvalidAccessKeyId",
   );
@@ -124,7 +124,7 @@ test("a key that is created for signature version 2 can use it, and is listed so
   const { endpoint, accessKey, secretKey } = key.ready;
   const signature = createHmac("sha1", secretKey).update("GET\n\n\n9999999999\n/photos/old").digest("base64");
   const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires: "9999999999", Signature: signature });
-  await until(async () => (await fetch(`${endpoint}/photos/old?${query}`)).ok, "the gateway accepts the signature", 10_000);
+  await until(async () => (await fetch(`${endpoint}/photos/old?${query}`)).ok, "the gateway accepts the signature");
   expect((await cluster.ok(["token", "ls"])).stdout.toString()).toContain(`${accessKey}, signature v2`);
   expect((await fails(cluster, Exit.USAGE, ["token", "create", "--signature-v2"])).stderr).toContain("--signature-v2 needs --s3");
 });

@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { MoveWarnings, warnUnlessOnlyReadable } from "../../../src/cli/output/access-warnings.ts";
 import type { Output } from "../../../src/cli/output/output.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { grantFindings } from "../../../src/core/doctor/grants.ts";
 import { NO_REACH } from "../../../src/core/views/reach.ts";
 import { setGrant } from "../../../src/frontends/console/access/grant-changes.ts";
 import { UNCHECKED_USERS } from "../../../src/frontends/iam/reach/audience.ts";
 import { publicWrites } from "../../../src/frontends/iam/reach/public.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 
 const STAYS = "Access stays with the old name. It applies to whatever gets that name later.";
@@ -76,7 +76,7 @@ test.concurrent("mv tells an administrator about tokens, and a writer what it co
   );
   expect(warning).toContain('The token "scanner" will lose the right to read, list, write and delete in some cases.');
   expect(warning).toContain("Tokens can still read the versions at the old name");
-  const writer = await connect({ addresses: [(await tokenFor("editor", "/team")).token], cacheDir: null });
+  const writer = await patientClient({ addresses: [(await tokenFor("editor", "/team")).token] });
   const lines = await printed((output) =>
     new MoveWarnings().warn(writer, output, { from: "/team/a", to: "/team/press/a" }),
   ).finally(() => writer.close());

@@ -3,12 +3,12 @@
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { type ServedConsole, serveSharedPage } from "../../../src/frontends/console/serve.ts";
 import type { ProviderConfig } from "../../../src/frontends/iam/oidc/config.ts";
 import { addUser, attachPolicies, type Change, inOrder, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { ServedS3 } from "../s3/served.ts";
 
 export const ROOT_KEY = { accessKey: "root-key", secretKey: "root-secret" };
@@ -64,7 +64,7 @@ export class Visitor {
 
 /** A second `serveUpS3` would replace the token of the first gateway, so this one gets a token with another name. */
 async function serveAnotherGateway(admin: string): Promise<S3Server> {
-  const client = await connect({ addresses: [admin], cacheDir: null });
+  const client = await patientClient({ addresses: [admin] });
   const account = { name: "second-gateway", role: "gateway", prefixes: ["/"], untilMs: 0 } as const;
   const { token } = await newToken(client, [admin], account).finally(() => client.close());
   const options = { host: "127.0.0.1", port: 0, region: "us-east-1", isWholeCluster: true, runtime: realRuntime("warn") };

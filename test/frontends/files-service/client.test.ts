@@ -13,7 +13,7 @@ import {
   REVISION_KEY,
 } from "../../../src/adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
-import { type Client, connect } from "../../../src/client/connect.ts";
+import type { Client } from "../../../src/client/connect.ts";
 import type { FileAccess } from "../../../src/client/file-access.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { INLINE_BYTES_MAX, MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
@@ -31,6 +31,7 @@ import { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
 type Stream = FilesCall["stream"];
@@ -91,7 +92,7 @@ beforeAll(async () => {
   const disk = { supernodes: [superNode.grpc], zone: "", weight: 1, capacityBytes: 0, scrubPeriodMs: SCRUB_PERIOD_MS };
   const node = await serveDataNode({ ...common, ...disk, dataDir: join(root, "dn") });
   for (const one of [superNode, node]) cleanup.defer(() => one.drain());
-  direct = await connect({ addresses: [superNode.grpc], cacheDir: null });
+  direct = await patientClient({ addresses: [superNode.grpc] });
   frontEnd = await openFiles({ runtime, http: superNode.http, credentials: undefined });
   for (const one of [direct, frontEnd]) cleanup.defer(() => one.close());
   await direct.put("/small", small);

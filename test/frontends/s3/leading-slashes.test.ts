@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
@@ -10,6 +9,7 @@ import { createForMinio, LEVEL_NOTICE } from "../../../src/frontends/buckets/lea
 import { RemoteSource } from "../../../src/frontends/s3/mirror/source.ts";
 import { RemoteBucket } from "../../../src/frontends/s3-client/remote-bucket.ts";
 import { signV2 } from "../../../src/frontends/s3-protocol/signature-v2.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { SharedConsole } from "../console/shared-console.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -177,7 +177,7 @@ test("a token that may not create the bucket does not raise the store level", as
     ["writes", "writer", "/new", true],
   ]) {
     const { token } = await newToken(secure.s3.client, [secure.address], { name, role, prefixes: [prefix], untilMs: 0 });
-    const client = await connect({ addresses: [token], cacheDir: null });
+    const client = await patientClient({ addresses: [token] });
     const parts = { client, buckets: new Buckets(client, realRuntime("quiet")), by: "" };
     const refusal = await createForMinio(parts, "new", () => {}).catch(({ code }) => code);
     await client.close();

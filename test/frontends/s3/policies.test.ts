@@ -3,7 +3,6 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
-import { connect } from "../../../src/client/connect.ts";
 import { bucketName, policyName } from "../../../src/core/base/register-name.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
@@ -13,6 +12,7 @@ import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { originOf } from "../../../src/frontends/s3-protocol/source.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ServedS3 } from "./served.ts";
@@ -276,7 +276,7 @@ test.concurrent("DataNodes let only those with the right change a policy, and on
   expect(await (await send(keys.writer, "PUT /guarded?policy", text)).text()).toContain("--policies");
   expect(await outcome(keys.writer, "DELETE /guarded")).toBe(DENIED);
   const { token } = await newToken(s3.client, [admin], { name: "script", role: "writer", prefixes: ["/"], untilMs: 0 });
-  const script = await connect({ addresses: [token], cacheDir: null });
+  const script = await patientClient({ addresses: [token] });
   const register = policyName("/guarded");
   const changes = [
     script.put(register, Buffer.from(text), { by: "script" }),

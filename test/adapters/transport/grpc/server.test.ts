@@ -15,7 +15,7 @@ import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
 import type { AnswerBody } from "../../../../src/core/wire/messages.ts";
-import { until } from "../../../support/patience.ts";
+import { HANG_MS, until } from "../../../support/patience.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { heldOf, readOf, serviceOf, TestCounter } from "../../conformance/session.ts";
 import { grpcSessions } from "../grpc-dialers.ts";
@@ -167,14 +167,14 @@ describe("a stranger's session", () => {
     for (const messages of [[Buffer.from("garbage")], [HELLO, Buffer.alloc(999, 0xff)], [request], [Buffer.of()]]) {
       expect((await endAfter(client, messages)).code).toBe(status.INVALID_ARGUMENT);
     }
-    await sessionTo(address).call(1, readOf("/still served"), 5000);
+    await sessionTo(address).call(1, readOf("/still served"), HANG_MS);
   });
 
   test("ends with RESOURCE_EXHAUSTED for a message above the bound", async () => {
     const { address } = await start();
     const client = clientOf(address, { "grpc.max_send_message_length": -1 });
     expect((await endAfter(client, [HELLO, Buffer.alloc(MESSAGE_BYTES_MAX + 1)])).code).toBe(status.RESOURCE_EXHAUSTED);
-    await sessionTo(address).call(1, readOf("/still served"), 5000);
+    await sessionTo(address).call(1, readOf("/still served"), HANG_MS);
   });
 
   test("that never reads its answers makes the server keep a limited number of them, and others are served", async () => {
@@ -195,7 +195,7 @@ describe("a stranger's session", () => {
     await until(() => asked > 100);
     await Bun.sleep(500); // time for requests that the server must not read
     expect(asked).toBeLessThan(2000);
-    await sessionTo(address).call(1, readOf("/other"), 5000);
+    await sessionTo(address).call(1, readOf("/other"), HANG_MS);
     stream.cancel();
   });
 
@@ -203,7 +203,7 @@ describe("a stranger's session", () => {
     const answers: ((body: AnswerBody) => void)[] = [];
     const { address } = await start({ sessions: serviceOf({ request: (_, answer) => void answers.push(answer) }) });
     const session = sessionTo(address);
-    session.call(1, readOf("/a"), 5000).catch(() => {});
+    session.call(1, readOf("/a"), HANG_MS).catch(() => {});
     await until(() => answers.length === 1);
     session.close();
     await Bun.sleep(50);
@@ -268,11 +268,11 @@ describe("an operator", () => {
     };
     const { server, address } = await start({ sessions: serviceOf({ request }) });
     const session = sessionTo(address);
-    const slow = session.call(1, readOf("/slow"), 5000);
+    const slow = session.call(1, readOf("/slow"), HANG_MS);
     await until(() => answers.length === 1);
-    const drained = server.drain(5000);
+    const drained = server.drain(HANG_MS);
     await Bun.sleep(20);
-    expect(await codeFrom(session.call(1, readOf("/new"), 5000))).toBe("SHUTTING_DOWN");
+    expect(await codeFrom(session.call(1, readOf("/new"), HANG_MS))).toBe("SHUTTING_DOWN");
     for (const answer of answers) answer();
     expect(Buffer.from((await slow).held?.content ?? []).toString()).toBe("done");
     await drained;

@@ -356,12 +356,15 @@ describe("the HTTP client", () => {
       timers: { ...runtime.timers, after: (_, run) => runtime.timers.after(100, run) },
     });
     expect(await codeFrom(soon.getChunk(http, CHUNK))).toBe("NODE_SILENT");
+    const asked = Promise.withResolvers<void>();
+    const other = await peer(() => asked.resolve());
     const client = new HttpBulkClient(runtime);
-    const call = codeFrom(client.getChunk(http, CHUNK));
-    await Bun.sleep(50);
+    const call = codeFrom(client.getChunk(other.http, CHUNK));
+    await asked.promise;
     client.close();
     expect(await call).toBe("NODE_SILENT");
-    expect(await codeFrom(client.getChunk(http, CHUNK))).toBe("NODE_UNREACHABLE");
+    expect(await codeFrom(client.getChunk(other.http, CHUNK))).toBe("NODE_UNREACHABLE");
+    other.close();
     close();
   });
 });

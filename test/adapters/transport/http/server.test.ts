@@ -12,7 +12,7 @@ import { parseAddress } from "../../../../src/core/base/units.ts";
 import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
-import { until } from "../../../support/patience.ts";
+import { HANG_MS, until } from "../../../support/patience.ts";
 import { rawSession } from "../../../support/raw-session.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { heldOf, readOf, serviceOf, TestCounter } from "../../conformance/session.ts";
@@ -70,7 +70,7 @@ describe("a stranger's session", () => {
     for (const messages of [[Buffer.from("garbage")], [HELLO, Buffer.alloc(999, 0xff)], [reads(1)], [Buffer.of()], ["text"]])
       expect(await endAfter(address, messages)).toBe("BAD_REQUEST");
     expect(await endAfter(address, [HELLO, Buffer.alloc(MESSAGE_BYTES_MAX + 1)])).toMatch(/^closed 10/);
-    await sessionTo(address).call(1, readOf("/still served"), 5000);
+    await sessionTo(address).call(1, readOf("/still served"), HANG_MS);
   });
 
   test("that never reads its answers makes the server keep a limited number of them, and others are served", async () => {
@@ -86,7 +86,7 @@ describe("a stranger's session", () => {
     await until(() => asked > 100);
     await Bun.sleep(500); // time for requests that the server must not read
     expect(asked).toBeLessThan(2000);
-    await sessionTo(address).call(1, readOf("/other"), 5000);
+    await sessionTo(address).call(1, readOf("/other"), HANG_MS);
   });
 });
 
@@ -169,11 +169,11 @@ test("a drained server answers running requests, refuses new ones, and frees its
   };
   const server = start({ sessions: serviceOf({ request }) });
   const session = sessionTo(server.address);
-  const slow = session.call(1, readOf("/slow"), 5000);
+  const slow = session.call(1, readOf("/slow"), HANG_MS);
   await until(() => answers.length === 1);
   const drained = server.drain();
   await Bun.sleep(20);
-  expect(await codeFrom(session.call(1, readOf("/new"), 5000))).toBe("SHUTTING_DOWN");
+  expect(await codeFrom(session.call(1, readOf("/new"), HANG_MS))).toBe("SHUTTING_DOWN");
   for (const answer of answers) answer();
   expect(Buffer.from((await slow).held?.content ?? []).toString()).toBe("done");
   await drained;

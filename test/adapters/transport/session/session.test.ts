@@ -5,6 +5,7 @@ import { QdfsError } from "../../../../src/core/base/errors.ts";
 import type { DiskWitness, Gate, LamportCounter, Runtime, SessionDialer } from "../../../../src/core/ports.ts";
 import type { Hello } from "../../../../src/core/wire/messages.ts";
 import { LONG } from "../../../support/long.ts";
+import { HANG_MS } from "../../../support/patience.ts";
 import { readOf, type SessionWorld, serviceOf, sessionConformance, TestCounter } from "../../conformance/session.ts";
 import { grpcSessions } from "../grpc-dialers.ts";
 import { realServers } from "../real-servers.ts";
@@ -47,7 +48,7 @@ test("a DataNode that refuses the disk of the one that it calls tells it why, wi
   const refusal = new QdfsError("DISK_REFUSED", "an older copy", { proof: "signed" });
   const dialer = new WebSocketSessionDialer(runtime, counter, hello, { ...witness, met: () => refusal });
   try {
-    await expect(dialer.session(address).call(1, readOf("/a"), 5_000)).rejects.toThrow("an older copy");
+    await expect(dialer.session(address).call(1, readOf("/a"), HANG_MS)).rejects.toThrow("an older copy");
     expect(await refusals.promise).toMatchObject({ code: "DISK_REFUSED", message: "an older copy", details: refusal.details });
   } finally {
     dialer.close();
@@ -72,7 +73,7 @@ test("two DataNodes tell each other what they have signed once in each session, 
   try {
     for (const next of ["first", "first", "second"]) {
       latest = next;
-      await dialer.session(address).call(1, readOf("/a"), 5_000);
+      await dialer.session(address).call(1, readOf("/a"), HANG_MS);
     }
     expect(heard.client?.filter(Boolean)).toEqual(["first", "second"]);
     expect(heard.server?.filter(Boolean)).toEqual(["first", "second"]);

@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { printRevoked, printSignIns } from "../../../../src/cli/output/sign-in-rows.ts";
-import { connect } from "../../../../src/client/connect.ts";
 import { SIGN_INS } from "../../../../src/core/base/register-name.ts";
 import { readUsers, UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
 import { storedSignIns } from "../../../../src/frontends/iam/users/recent-sign-ins.ts";
 import { until } from "../../../support/patience.ts";
+import { patientClient } from "../../../support/patient-client.ts";
 import { ROOT_KEY, SharedConsole } from "../../console/shared-console.ts";
 import { runtime } from "../users/fixtures.ts";
 import { TestProvider } from "./test-provider.ts";
@@ -100,7 +100,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
       const { client } = served.s3;
       for (const role of ["reader", "writer", "gateway"]) {
         const { token } = await newToken(client, [served.address], { name: `a-${role}`, role, prefixes: ["/"], untilMs: 0 });
-        const other = await connect({ addresses: [token], cacheDir: null });
+        const other = await patientClient({ addresses: [token] });
         const outcomes = await Promise.allSettled([other.read(SIGN_INS), other.put(SIGN_INS, Buffer.from("x"))]);
         await other.close();
         expect(outcomes.map(({ reason }) => reason?.code)).toEqual(["ACCESS_DENIED", "ACCESS_DENIED"]);

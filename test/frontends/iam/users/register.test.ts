@@ -4,7 +4,6 @@ import { inflateRawSync } from "node:zlib";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
-import { connect } from "../../../../src/client/connect.ts";
 import { USERS } from "../../../../src/core/base/register-name.ts";
 import { USERS_ACCOUNT } from "../../../../src/core/cluster/accounts.ts";
 import { hasFeature } from "../../../../src/core/cluster/levels/features.ts";
@@ -23,6 +22,7 @@ import { readUsers, UserAdministration } from "../../../../src/frontends/iam/use
 import { addUser, attachPolicies, putPolicy, removePolicy, removeUser } from "../../../../src/frontends/iam/users/changes.ts";
 import { UserRegister } from "../../../../src/frontends/iam/users/register.ts";
 import { LONG } from "../../../support/long.ts";
+import { patientClient } from "../../../support/patient-client.ts";
 import { ServedS3 } from "../../s3/served.ts";
 import { POLICY, runtime, waits } from "./fixtures.ts";
 
@@ -78,7 +78,7 @@ test("in a secure cluster, only admins and the account of the users reach the re
     return serveUpS3(realRuntime("quiet"), token, 0);
   });
   const as = async (name: string, role: string) =>
-    await connect({ addresses: [(await newToken(s3.client, [admin], { ...ALL, name, role })).token], cacheDir: null });
+    await patientClient({ addresses: [(await newToken(s3.client, [admin], { ...ALL, name, role })).token] });
   const [gateway, writer] = [await as("gw", "gateway"), await as("walt", "writer")];
   try {
     const key = await usersAccountKey(s3.client);

@@ -2,7 +2,6 @@
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
-import { connect } from "../../../../src/client/connect.ts";
 import { bucketName } from "../../../../src/core/base/register-name.ts";
 import { SETTINGS_KNOWN_MS } from "../../../../src/core/limits.ts";
 import { keysOfAccounts } from "../../../../src/frontends/iam/access-keys.ts";
@@ -13,6 +12,7 @@ import { Gateway } from "../../../../src/frontends/s3/gateway/gateway.ts";
 import { openKeys } from "../../../../src/frontends/s3/gateway/open-keys.ts";
 import { parseXml } from "../../../../src/frontends/s3-protocol/parse-xml.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
+import { patientClient } from "../../../support/patient-client.ts";
 import { S3Caller } from "../../../support/s3-caller.ts";
 import { ServedS3 } from "../served.ts";
 import { ETAG, FAR, STORED_TEAM } from "./aws-rules.ts";
@@ -77,7 +77,7 @@ export class World {
       world.keys[name] = await new S3Keys(client, real).create({ name, role: "writer", prefixes, untilMs: 0 });
     const account = { name: "direct", role: "gateway", prefixes: ["/"], untilMs: 0 };
     const token = isSecure ? (await newToken(client, [admin], account)).token : undefined;
-    world.#client = isSecure ? await connect({ addresses: [token], cacheDir: null }) : client;
+    world.#client = isSecure ? await patientClient({ addresses: [token] }) : client;
     const clock = { wallMs: () => real.clock.wallMs(), monotonicMs: () => real.clock.monotonicMs() + world.#skippedMs };
     const after = (ms, work) => {
       if (ms === SETTINGS_KNOWN_MS) world.#expireCaches();

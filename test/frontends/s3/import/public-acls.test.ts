@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
-import { connect } from "../../../../src/client/connect.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { withIgnoredAcls } from "../../../../src/frontends/buckets/minio-acls.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
+import { patientClient } from "../../../support/patient-client.ts";
 import { SharedConsole } from "../../console/shared-console.ts";
 import { BUCKET, openSite } from "../mirror/site.ts";
 import { ServedS3 } from "../served.ts";
@@ -109,7 +109,7 @@ test("a token that may not change the bucket's settings can still import", async
     ["editor", "/edited", [expect.stringContaining("qdfs bucket set edited --public-acls ignore")]],
   ]) {
     const { token } = await newToken(secure.s3.client, [secure.address], { name: role, role, prefixes: [path], untilMs: 0 });
-    const client = await connect({ addresses: [token], cacheDir: null });
+    const client = await patientClient({ addresses: [token] });
     expect(await importInto(path, { client }).finally(() => client.close())).toEqual(notices);
     expect(await secure.s3.client.versions(`${path}/a`)).toHaveLength(1);
   }

@@ -31,7 +31,7 @@ interface StoreOptions {
 export async function startStore({ isSecure, isEncrypted, webhooks, providers }: StoreOptions = {}) {
   const addresses: string[] = [];
   const serveSecure = (token: string) => {
-    addresses.push(token);
+    addresses[0] = token;
     return serveUpS3(runtime, token, 0);
   };
   const s3 = await ServedS3.start({ webhooks, providers }, isSecure ? serveSecure : undefined, { isEncrypted });
