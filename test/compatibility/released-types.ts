@@ -51,5 +51,5 @@ export function compileAgainst({ name, module, file }: ReleasedInterface, additi
   copyFileSync(sourceOf(ROOT, module), join(dir.path, "today.ts"));
   writeFileSync(join(dir.path, "today.ts"), addition, { flag: "a" });
   writeFileSync(join(dir.path, "program.ts"), programFor(name));
-  run([...TSC, "--strict", "--noEmit", "--module", "preserve", "program.ts"], dir.path);
+  run([...TSC, "--strict", "--skipDefaultLibCheck", "--noEmit", "--module", "preserve", "program.ts"], dir.path);
 }

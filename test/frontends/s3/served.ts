@@ -6,12 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { loadFiles } from "../../../src/cli/serve/served-files.ts";
-import { type Client, connect } from "../../../src/client/connect.ts";
+import type { Client } from "../../../src/client/connect.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { parseXml, type XmlNode } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
+import { ownMapCache } from "../../support/own-map-cache.ts";
+import { whenReachable } from "../../support/patience.ts";
+import { patientClient } from "../../support/patient-client.ts";
 import { S3Caller, type S3Key } from "../../support/s3-caller.ts";
 
 interface Answer {
@@ -52,6 +55,7 @@ export class ServedS3 {
     { isEncrypted = false } = {},
   ): Promise<ServedS3> {
     const root = mkdtempSync(join(tmpdir(), "qdfs-s3-"));
+    const mapCache = ownMapCache(join(root, "map-cache"));
     const runtime = realRuntime("warn");
     const common = { host: "127.0.0.1", port: 0, httpPort: 0, runtime };
     const quorum = { n: 1, w: 1, r: 1, name: "custom" };
@@ -71,13 +75,14 @@ export class ServedS3 {
       capacityBytes: 0,
       scrubPeriodMs: SCRUB_PERIOD_MS,
     });
-    const client = await connect({ addresses, cacheDir: null });
+    const client = await patientClient({ addresses });
     const options = { host: "127.0.0.1", port: 0, addresses, region: "us-east-1", runtime, ...more };
-    const start = async () => await (serve?.(admin) ?? serveS3(options));
+    const start = () => whenReachable(() => serve?.(admin) ?? serveS3(options));
     return new ServedS3(root, client, await start(), start, async () => {
       await client.close();
       await node.drain();
       await superNode.drain();
+      mapCache[Symbol.dispose]();
       rmSync(root, { recursive: true, force: true });
     });
   }
