@@ -21,8 +21,8 @@ flock 4
 if ! ls "$home"/bin/{actionlint,docker-compose,helm,shellcheck}; then
   command -v micromamba || { echo "Helm, Kubernetes and other tools come from conda-forge: install micromamba first"; exit 1; }
   if [ -d "$home/conda-meta" ]; then action=install; else action=create; fi
-  micromamba $action -y -p "$home" -c conda-forge actionlint shellcheck \
-    docker-compose etcd 'kubernetes-helm>=4' kubernetes-client kubernetes-server
+  micromamba $action -y -p "$home" -c conda-forge actionlint=1.7.12 shellcheck=0.11.0 \
+    docker-compose=5.5.1 etcd=3.4.16 kubernetes-helm=4.2.0 kubernetes-client=1.34.3 kubernetes-server=1.34.3
 fi
 # These are only unpacked, because installing them would start their services.
 if [ ! -d "$home/docker" ]; then

@@ -49,7 +49,9 @@ function playSeed(seed: number): void {
     try {
       await play(variant);
     } catch (error) {
-      throw new Error(`again: QDFS_VARIANT=${seed} bun test test/e2e/disks/disk-copies.test.ts`, { cause: error });
+      throw new Error(`again: QDFS_VARIANT=${seed} bun test --timeout 600000 test/e2e/disks/disk-copies.test.ts`, {
+        cause: error,
+      });
     }
   });
 }

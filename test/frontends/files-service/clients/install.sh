@@ -12,7 +12,7 @@ flock 4
 
 from_conda() {
   command -v micromamba || { echo "$1 comes from conda-forge: install micromamba first"; exit 1; }
-  [ -d "$home/$1/bin" ] || micromamba create -y -p "$home/$1" -c conda-forge "$1"
+  [ -d "$home/$1/bin" ] || micromamba create -y -p "$home/$1" -c conda-forge "$1${2:+=$2}"
 }
 
 # This Python has a name of its own, because the directory is added to the PATH of other tests, too.
@@ -22,7 +22,7 @@ if [ ! -x "$bin/grpc-python" ]; then
   printf '#!/bin/bash\nexec %q "$@"\n' "$home/venv/bin/python" > "$bin/grpc-python"
   chmod +x "$bin/grpc-python"
 fi
-[ -x "$bin/grpcurl" ] || { from_conda grpcurl; ln -sf "$home/grpcurl/bin/grpcurl" "$bin"; }
+[ -x "$bin/grpcurl" ] || { from_conda grpcurl 1.9.3; ln -sf "$home/grpcurl/bin/grpcurl" "$bin"; }
 
 if [ "${1:-}" = go ]; then
   exec 4> "$home/go.lock"

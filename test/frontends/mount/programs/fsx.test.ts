@@ -44,7 +44,7 @@ describe.if(await canRun("fsx"))("fsx", () => {
     using dir = scratch();
     const settings = join(dir.path, "fsx.toml");
     await writeFile(settings, `flen = ${sizeBytes}\n[opsize]\nmax = ${stepBytes}\n[weights]\n${WEIGHTS}\n`);
-    const replay = `replay: QDFS_LONG=1 QDFS_SEED=${SEED} bun test test/frontends/mount/programs/fsx.test.ts`;
+    const replay = `replay: QDFS_LONG=1 QDFS_SEED=${SEED} bun test --timeout 600000 test/frontends/mount/programs/fsx.test.ts`;
     // The same seed makes the same file on the local disk.
     for (const place of [dir, a]) {
       const args = ["-f", settings, "-S", String(SEED), "-N", String(steps), "-P", dir.path, join(place.path, name)];

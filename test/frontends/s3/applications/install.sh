@@ -13,7 +13,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
 fi
 
-UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin uv tool install ansible-core==2.19.4 --with ansible==12.2.0 --with boto3
+UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin uv tool install ansible-core==2.19.4 --with ansible==12.2.0 --with boto3==1.45.9
 
 if [ ! -x "$home/bin/tofu" ]; then
   command -v micromamba || { echo "OpenTofu comes from conda-forge: install micromamba first"; exit 1; }

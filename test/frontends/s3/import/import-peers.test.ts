@@ -81,7 +81,7 @@ const SERVICES: readonly Service[] = [
   {
     name: "rclone",
     program: "rclone",
-    condaPackage: "rclone>=1.68", // Debian's cannot serve S3
+    condaPackage: "rclone=1.73.3", // Debian's cannot serve S3
     hasVersions: false,
     serve: async (port) => ["serve", "s3", `--addr=127.0.0.1:${port}`, `--auth-key=${KEY},${SECRET}`, "data"],
   },
