@@ -26,7 +26,7 @@ test("every rule has one heading", () => {
 
 test("the index links to every rule", () => {
   const index = read(PROTOCOL_INDEX);
-  expect(PROTOCOL_NUMBERS.filter((rule) => rule.startsWith("P") && !index.includes(`[${rule} `))).toEqual([]);
+  expect(PROTOCOL_NUMBERS.filter((rule) => rule.startsWith("P") && !index.includes(`[${rule}](`))).toEqual([]);
 });
 
 test("every rule that is cited is defined", () => {

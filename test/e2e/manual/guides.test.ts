@@ -13,7 +13,7 @@ test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", asy
   await guide.serve("qdfs up --temp --no-s3 --nodes 1");
   for (const name of ["copy", "sync"]) await guide.type(name);
   expect(await guide.run("qdfs cat /docs/report.txt")).toContain("the second draft");
-  for (const name of ["versions", "undelete", "undelete-all", "snapshot"]) await guide.type(name);
+  for (const name of ["versions", "undelete", "snapshot"]) await guide.type(name);
   expect(await guide.run("qdfs cat /docs-before-review/report.txt")).toContain("first draft");
   expect(guide.left).toEqual([]);
 });

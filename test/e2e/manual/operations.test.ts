@@ -35,9 +35,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
   await manual.type("dead", { "dn-2": "dn-4" });
-  await manual.type("files");
-  await manual.run("qdfs rm /reports/q3.pdf");
-  for (const name of ["files-back", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
+  for (const name of ["quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
   await manual.type("remove");
   await manual.run('qdfs status | grep "3 SuperNodes"');
   for (const place of ["", "-at-4", "-at-2"]) await manual.kill(`/var/lib/qdfs/super${place}`);

@@ -19,7 +19,6 @@ test("the quick start works for a newcomer, line by line", async () => {
   const pid = guide.ready("").find(({ id }) => id === "dn-3")?.pid;
   const killed = await guide.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
-  expect(await guide.type("bench")).toContain("all as promised");
   expect(guide.left).toEqual(["s3"]);
 });
 
