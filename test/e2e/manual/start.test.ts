@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
+import { block } from "../../install/shell.ts";
 import { builtBinary, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
@@ -84,7 +85,8 @@ test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook surviv
   expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
 
   await guide.stop("");
-  await guide.run(`mkdir -p mnt/new; ${guide.inline("cp ").replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
+  const copy = block("docs/operations/runbooks.md", "larger-disk").trim().replace("/data1", "/data");
+  await guide.run(`mkdir -p mnt/new; ${copy.replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
   await start();
   expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
   expect(guide.left).toEqual(["server"]);
