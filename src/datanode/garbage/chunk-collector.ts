@@ -155,23 +155,34 @@ export class ChunkCollector {
 
   /** The rows here of one upload, or of all if it is "", whose owner is wanted. An upload with many rows has several groups. */
   async *groups(upload: string, isWanted: (owner: Path) => boolean): AsyncGenerator<Group, undefined> {
-    const { maps } = this.#parts;
-    const pageRows = upload === "" ? SCAN_PAGE_MAX : UPLOAD_PAGE_ROWS;
+    const isGrouped = (row: ChunkRow): boolean => isWanted(row.owner) && this.#isOurs(row);
+    for await (const groups of this.#groupsByUpload(upload, isGrouped)) yield* groups;
+  }
+
+  /** Yields the groups of one upload at a time. In the index, its rows are adjacent, with their owners interleaved. */
+  async *#groupsByUpload(prefix: string, isWanted: (row: ChunkRow) => boolean): AsyncGenerator<readonly Group[], undefined> {
+    const pageRows = prefix === "" ? SCAN_PAGE_MAX : UPLOAD_PAGE_ROWS;
     const groups = new Map<string, Group>();
-    let [current, size] = ["", 0];
-    for await (const rows of chunkPages(this.#parts, { prefix: upload, pageRows, isStopped: () => this.worker.isStopped })) {
+    let [upload, size] = ["", 0];
+    for await (const rows of chunkPages(this.#parts, { prefix, pageRows, isStopped: () => this.worker.isStopped })) {
       for (const row of rows) {
-        if (!isWanted(row.owner) || maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) === undefined) continue;
-        if (uploadOf(row) !== current || size >= GROUPED_ROWS_MAX) {
-          yield* groups.values();
+        if (!isWanted(row)) continue;
+        if (uploadOf(row) !== upload || size >= GROUPED_ROWS_MAX) {
+          yield [...groups.values()];
           groups.clear();
-          [current, size] = [uploadOf(row), 0];
+          [upload, size] = [uploadOf(row), 0];
         }
         size += 1;
         addTo(groups, row);
       }
     }
-    yield* groups.values();
+    yield [...groups.values()];
+  }
+
+  /** Whether this node is a replica of the chunk. Data of other nodes is dropped elsewhere (unowned-data-sweep.ts). */
+  #isOurs({ chunk }: ChunkRow): boolean {
+    const { maps } = this.#parts;
+    return maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined;
   }
 
   /** The owner's head at any replica, and the rows that it does not name. @throws QdfsError QUORUM_UNAVAILABLE */
@@ -182,53 +193,40 @@ export class ChunkCollector {
     return { head, rows: rows.filter(({ chunk }) => !isOwned(chunk)) };
   }
 
-  /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
+  /** Goes through the chunk index once. */
   async #round(): Promise<void> {
     const { runtime, workers } = this.#parts;
     if (this.#orphans.size === 0 && !workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) return;
     this.#roundBeganMs = runtime.clock.monotonicMs();
     this.#met.clear();
     this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
-    const groups = new Map<string, Group>();
-    let [upload, size] = ["", 0];
-    for await (const page of chunkPages(this.#parts, { isStopped: () => this.worker.isStopped })) {
-      for (const row of page) {
-        if (uploadOf(row) !== upload || size >= GROUPED_ROWS_MAX) {
-          await this.#examineUpload(groups);
-          [upload, size] = [uploadOf(row), 0];
-        }
-        size += 1;
-        addTo(groups, row);
-      }
-    }
-    await this.#examineUpload(groups);
+    for await (const groups of this.#groupsByUpload("", () => true)) await this.#examineUpload(groups);
     if (this.worker.isStopped) return;
     this.isCounting = false;
     this.unfinished = this.#unfinishedSoFar;
     for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
   }
 
-  async #examineUpload(groups: Map<string, Group>): Promise<void> {
+  async #examineUpload(groups: readonly Group[]): Promise<void> {
     const unowned = new Set<ChunkRow>();
-    for (const group of groups.values()) await this.#examine(group, unowned);
+    for (const group of groups) await this.#examine(group, unowned);
     // A chunk's bytes go with its last row. So it counts once, and only if no owner needs it.
-    const all = [...groups.values()].flatMap(({ rows }) => rows);
+    const all = groups.flatMap(({ rows }) => rows);
     const passed = new Set(all.filter((row) => !unowned.has(row)).map(({ chunk }) => chunk));
-    for (const { key, rows } of groups.values()) {
+    for (const { key, rows } of groups) {
       const orphan = this.#orphans.get(key);
       if (orphan === undefined || !rows.some((row) => unowned.has(row))) continue;
       const freed = rows.filter(({ chunk }) => !passed.has(chunk));
       for (const { chunk } of freed) passed.add(chunk);
       [orphan.chunks, orphan.sizeBytes] = [freed.length, freed.reduce((sum, row) => sum + this.#spaceOf(row), 0)];
     }
-    groups.clear();
   }
 
   /** Adds the rows whose chunk the owner does not name to `unowned`, and collects them when it is time. */
   async #examine({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
-    const { maps, chunks, runtime } = this.#parts;
-    const rows = all.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
-    if (this.worker.isStopped || rows.length === 0) return; // data of other nodes is dropped elsewhere (unowned-data-sweep.ts)
+    const { chunks, runtime } = this.#parts;
+    const rows = all.filter((row) => this.#isOurs(row));
+    if (this.worker.isStopped || rows.length === 0) return;
     await this.#rate.spend(1);
     this.worker.advance();
     try {
