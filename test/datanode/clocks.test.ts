@@ -13,8 +13,8 @@ import { idOf, NULL, storedId, storedVersions } from "../../src/frontends/bucket
 import { shareLink } from "../../src/frontends/iam/keys/share-link.ts";
 import { addUser } from "../../src/frontends/iam/users/changes.ts";
 import { UserRegister } from "../../src/frontends/iam/users/register.ts";
-import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
+import { collectingCluster, HOUR_MS } from "./garbage/collecting-cluster.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const YEAR_MS = 365 * DAY_MS;
@@ -24,9 +24,14 @@ const PATHS = Array.from({ length: 12 }, (_, index) => `/b/${index}`);
 
 /** A cluster whose DataNodes are on these machines, with files that are locked for a day. */
 async function withLockedFiles(...machines: string[]) {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: machines.length, machines });
-  const client = await cluster.client();
+  const { cluster, client, skip, run } = await collectingCluster({
+    n: 3,
+    w: 2,
+    r: 2,
+    partitions: 64,
+    nodes: machines.length,
+    machines,
+  });
   const { clock } = cluster.runtime;
   const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + DAY_MS).toISOString() };
   const each = <T>(run: (path: string) => Promise<T>): Promise<T[]> => cluster.until(Promise.all(PATHS.map(run)));
@@ -43,6 +48,8 @@ async function withLockedFiles(...machines: string[]) {
     cluster,
     client,
     each,
+    skip,
+    run,
     settle: () => cluster.runtime.advance(3 * CLOCK_CHECK_MS),
     discards: async () => [...new Set(await each(discard))],
     timeErrorMs: async () => Math.max(...(await each(timeErrorMs))),
@@ -236,8 +243,8 @@ test("links and users are dated by the cluster time, whatever the caller's clock
   expect([daysFromNow(link.untilMs), daysFromNow(after.users.get("anna")?.createdAtMs)]).toEqual([1, 0]);
 });
 
-test.if(LONG)("a clock that is a year ahead removes no object, old version, deleted file or upload", async () => {
-  const { cluster, client, each } = await withLockedFiles("one", "two", "three");
+test("a clock that is a year ahead removes no object, old version, deleted file or upload", async () => {
+  const { cluster, client, each, skip, run } = await withLockedFiles("one", "two", "three");
   const afterMs = 90 * DAY_MS;
   const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: afterMs, discardAfterMs: afterMs, abortAfterMs: afterMs }];
   await cluster.until(client.put(bucketName("/c"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
@@ -247,7 +254,9 @@ test.if(LONG)("a clock that is a year ahead removes no object, old version, dele
     return await client.uploads.begin(`/c${path}`, {}, "");
   });
   cluster.skewClock(1, YEAR_MS);
-  cluster.runtime.advance(85 * 60_000); // a tombstone is watched for an hour first
+  await run("tombstone-collector");
+  skip(HOUR_MS); // a tombstone is watched for an hour first
+  for (const collector of ["tombstone-collector", "lifecycle"]) await run(collector);
   for (const directory of ["/c", "/deleted"])
     expect(await each(async (path) => (await client.versions(directory + path)).length)).toEqual(PATHS.map(() => 2));
   for (const upload of uploads) expect(await cluster.until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();

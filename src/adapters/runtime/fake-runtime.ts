@@ -26,11 +26,13 @@ export class FakeRuntime implements Runtime {
   /** Called before each timer runs, with its time. Used to trace a run. */
   onStep: ((atMs: number) => void) | undefined;
   #nowMs = 0;
+  #skippedMs = 0;
   #soon: (() => void)[] = [];
   readonly #queue = new TimerQueue();
 
   constructor(seed = 1) {
-    this.clock = { monotonicMs: () => this.#nowMs, wallMs: () => Math.floor(WALL_START_MS + this.#nowMs + this.wallSkewMs) };
+    const monotonicMs = (): number => this.#nowMs + this.#skippedMs;
+    this.clock = { monotonicMs, wallMs: () => Math.floor(WALL_START_MS + monotonicMs() + this.wallSkewMs) };
     this.random = seededRandom(seed);
     this.timers = {
       after: (delayMs, run): Cancel => this.#queue.add(this.#nowMs + (delayMs > 0 ? Math.max(WAIT_MS_MIN, delayMs) : 0), run),
@@ -75,6 +77,11 @@ export class FakeRuntime implements Runtime {
     this.settle();
     while (this.#step(endMs)) this.settle();
     this.#nowMs = endMs;
+  }
+
+  /** Moves both clocks ahead, while each timer keeps its remaining delay. Days can pass without the cost of their heartbeats. */
+  skip(spanMs: number): void {
+    this.#skippedMs += spanMs;
   }
 
   /** Runs timers until none is waiting, for at most `spanMs` of virtual time. Returns the time that passed. */

@@ -9,7 +9,6 @@ import { bucketName } from "../../../src/core/base/register-name.ts";
 import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { partsOfId } from "../../../src/core/wire/extents.ts";
-import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 const CHUNK = new Uint8Array(4096).fill(7);
@@ -99,7 +98,7 @@ test("the files whose changes a webhook has not accepted yet do not give way, al
   expect(purged[0]).toBe(NAMES[0]);
 });
 
-test.if(LONG)("without the setting, nothing gives way", async () => {
+test("without the setting, nothing gives way", async () => {
   await start({ autoPurge: false });
   await putAndDelete(NAMES);
   fill();
@@ -107,23 +106,20 @@ test.if(LONG)("without the setting, nothing gives way", async () => {
   expect([await codeOfPut("/b/new"), await purgedOf(NAMES)]).toEqual(["STORAGE_FULL", []]);
 });
 
-test.if(LONG)(
-  "a disk that is full of current versions refuses a write without a long wait, and takes it after a delete",
-  async () => {
-    await start();
-    for (const path of NAMES) await put(path);
-    fill();
-    cluster.runtime.advance(5_000);
-    const beganMs = cluster.runtime.clock.monotonicMs();
-    expect(await codeOfPut("/b/new")).toBe("STORAGE_FULL");
-    expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(1_000);
-    await cluster.until(client.remove(NAMES[0]));
-    cluster.runtime.advance(1_000);
-    expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
-  },
-);
+test("a disk that is full of current versions refuses a write without a long wait, and takes it after a delete", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  fill();
+  cluster.runtime.advance(5_000);
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  expect(await codeOfPut("/b/new")).toBe("STORAGE_FULL");
+  expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(1_000);
+  await cluster.until(client.remove(NAMES[0]));
+  cluster.runtime.advance(1_000);
+  expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
+});
 
-test.each(LONG ? [false, true] : [false])("dropped versions make room (after a restart: %p)", async (restarts) => {
+test.each([false, true])("dropped versions make room (after a restart: %p)", async (restarts) => {
   await start({ keepVersions: 0 });
   for (const _ of NAMES) await put("/b/hot");
   if (restarts) {
@@ -137,7 +133,7 @@ test.each(LONG ? [false, true] : [false])("dropped versions make room (after a r
   expect([cluster.disk(1).files.names().length, await reachMs()]).toEqual([2, 0]);
 });
 
-test.if(LONG)("dropped versions go before the trash, although it is older", async () => {
+test("dropped versions go before the trash, although it is older", async () => {
   await start();
   await putAndDelete(["/b/deleted"]);
   for (const _ of NAMES) await put("/b/hot");
@@ -147,7 +143,7 @@ test.if(LONG)("dropped versions go before the trash, although it is older", asyn
   expect([cluster.disk(1).files.names().length, await purgedOf(["/b/deleted"])]).toEqual([5, []]);
 });
 
-test.if(LONG)("a chunk that two dropped versions share stays for the downloads of the later one", async () => {
+test("a chunk that two dropped versions share stays for the downloads of the later one", async () => {
   await start({ keepVersions: 0 });
   for (const content of [CHUNK, CHUNK]) await put("/b/hot", content);
   cluster.runtime.advance(GRACE_MS);
@@ -160,7 +156,7 @@ test.if(LONG)("a chunk that two dropped versions share stays for the downloads o
   expect(cluster.disk(1).files.names()).toHaveLength(1);
 });
 
-test.if(LONG)("only files with a chunk on the low disk are purged, wherever their heads are", async () => {
+test("only files with a chunk on the low disk are purged, wherever their heads are", async () => {
   await start({ nodes: 3 });
   await putAndDelete(NAMES);
   cluster.runtime.advance(GRACE_MS);
@@ -171,7 +167,7 @@ test.if(LONG)("only files with a chunk on the low disk are purged, wherever thei
   expect((await purgedOf(NAMES)).sort()).toEqual(there.map(({ owner }) => owner).sort());
 });
 
-test.if(LONG)("shards give way on a disk that is not their chunk's replica, but not while that would free nothing", async () => {
+test("shards give way on a disk that is not their chunk's replica, but not while that would free nothing", async () => {
   await start({ n: 3, w: 2, r: 2, nodes: 6 });
   await cluster.until(cluster.superNode.setStorage({ k: 4, m: 2, dropCopiesAfterMs: 0, acceptRisk: true }));
   await putAndDelete(NAMES);
@@ -190,7 +186,7 @@ test.if(LONG)("shards give way on a disk that is not their chunk's replica, but 
   expect(store.shardUsage().shards).toBe(0);
 });
 
-test.if(LONG)("the parts of an unfinished multipart upload stay, and give way once its object is deleted", async () => {
+test("the parts of an unfinished multipart upload stay, and give way once its object is deleted", async () => {
   await start();
   const upload = await cluster.until(client.uploads.begin("/b/parts", {}, "test"));
   const part = await cluster.until(client.uploads.put(upload, 1, CHUNK, { headers: () => ({}), by: "test" }));
@@ -203,7 +199,7 @@ test.if(LONG)("the parts of an unfinished multipart upload stay, and give way on
   expect(cluster.disk(1).files.names()).toEqual([]);
 });
 
-test.if(LONG)("the trash is not emptied just because purged files stay long for their downloads", async () => {
+test("the trash is not emptied just because purged files stay long for their downloads", async () => {
   await start({ chunkSizeBytes: 4 * MIB });
   await putAndDelete(NAMES, new Uint8Array(30 * MIB).fill(7));
   cluster.runtime.advance(2 * GRACE_MS);
@@ -214,7 +210,7 @@ test.if(LONG)("the trash is not emptied just because purged files stay long for 
   expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
 });
 
-test.if(LONG).each(["unread", "read", "read before a restart"])(
+test.each(["unread", "read", "read before a restart"])(
   "a large deleted file stays long only if it may be read: %s",
   async (kind) => {
     await start({ chunkSizeBytes: 4 * MIB });
@@ -253,7 +249,7 @@ function pausedPut(path: string): () => Promise<unknown> {
   };
 }
 
-test.if(LONG)("a paused put keeps its chunks on a low disk, although the DataNode restarts twice", async () => {
+test("a paused put keeps its chunks on a low disk, although the DataNode restarts twice", async () => {
   await start({ keepVersions: 0 });
   for (const _ of [1, 2]) await put("/b/hot");
   const finish = pausedPut("/b/hot");
@@ -265,7 +261,7 @@ test.if(LONG)("a paused put keeps its chunks on a low disk, although the DataNod
   expect(await finish()).toMatchObject({ version: 3 });
 });
 
-test.if(LONG)("a paused put does not count as finished because another replica asks for its stripes", async () => {
+test("a paused put does not count as finished because another replica asks for its stripes", async () => {
   await start();
   const finish = pausedPut("/b/slow");
   const { node, store } = cluster.member(1);
@@ -390,7 +386,7 @@ function makeLow(): void {
   cluster.disk(1).files.bytesMax += 8 * CHUNK.length;
 }
 
-test.each(LONG ? [0, 6, 90] : [6])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
+test.each([0, 6, 90])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
   await start({ n: 3, w: 2, r: 2 });
   await putAndDelete(MANY);
   makeLow();
@@ -403,7 +399,7 @@ test.each(LONG ? [0, 6, 90] : [6])("after an outage of %d s, only the oldest fil
   expect(await purgedOf(MANY)).toEqual(MANY.slice(0, 4));
 });
 
-test.if(LONG)("no more is purged because an outage has delayed the deletion of purged chunks", async () => {
+test("no more is purged because an outage has delayed the deletion of purged chunks", async () => {
   await start({ n: 3, w: 2, r: 2 });
   await putAndDelete(MANY);
   for (const path of MANY.slice(0, 4)) await cluster.until(client.get(path, { version: 1 })); // their chunks stay 30 s longer

@@ -6,7 +6,6 @@ import { configurationOf, replicasOf } from "../../../src/core/cluster/map/map.t
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
-import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -33,7 +32,7 @@ async function belowEraseFloor(nodes: number) {
   return { cluster, client, replicas, copies };
 }
 
-test.if(LONG)("kept tombstones and marks move to new replicas", async () => {
+test("kept tombstones and marks move to new replicas", async () => {
   const { cluster, client, replicas, copies } = await belowEraseFloor(5);
   for (const node of replicas().slice(0, 2)) {
     await cluster.until(cluster.superNode.leave({ node, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));

@@ -1,22 +1,19 @@
 /** Lifecycle rules of buckets. */
 
 import { expect, spyOn, test } from "bun:test";
-import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import type { LifecycleRule } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
-import { Workers } from "../../../src/core/workers/workers.ts";
-import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { MemoryCluster } from "../memory-cluster.ts";
+import { collectingCluster, HOUR_MS } from "./collecting-cluster.ts";
 
 const SECOND_MS = 1_000;
-const HOUR_MS = 3_600_000;
 /** The day of a rule ends at the midnight after it. */
 const A_DAY_LATER_MS = 49 * HOUR_MS;
+const THREE_NODES = { n: 3, w: 2, r: 2, partitions: 64 };
 const BYTES = new Uint8Array(3);
 
 const RULES: readonly LifecycleRule[] = [
@@ -29,10 +26,7 @@ const RULES: readonly LifecycleRule[] = [
 ];
 
 test("a bucket's rules delete files, discard old versions that are not locked, and abort uploads in time", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
-  const client = await cluster.client();
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const { cluster, client, until, run } = await collectingCluster(THREE_NODES);
   const settings = { versioned: [{ fromMs: 0 }], lifecycle: RULES };
   await until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify(settings))));
 
@@ -46,14 +40,14 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   const found = async (path: string) => (await until(codeFrom(client.stat(path)))) !== "NOT_FOUND";
   const all = ["/b/tmp/a", "/b/tagged", "/b/other", "/a/tmp/a", "/top", "/b/doc/d"];
 
-  cluster.runtime.advance(HOUR_MS / 5); // a round begins every ten minutes
+  await run("lifecycle");
   for (const path of all) expect([path, await found(path)]).toEqual([path, true]);
   expect(await until(client.versions("/b/doc/d"))).toHaveLength(30);
   expect(await until(codeFrom(client.versions("/b/tmp/none")))).toBe("NOT_FOUND");
   expect(await until(client.versions("/b/gone/none"))).toHaveLength(1);
 
   cluster.skewAllClocks(A_DAY_LATER_MS);
-  cluster.runtime.advance(HOUR_MS / 5);
+  await run("lifecycle");
   expect(await Promise.all(all.map(found))).toEqual([false, false, true, true, true, true]);
   expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
   expect(await until(codeFrom(client.versions("/b/gone/none")))).toBe("NOT_FOUND");
@@ -62,12 +56,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
 
 /** One DataNode with the bucket /b, which has versioning and this rule. `runRound` spares a test the wait for the next round. */
 async function bucketWith(rule) {
-  await warmUpChecksums(8);
-  using add = spyOn(Workers.prototype, "add");
-  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
-  const worker = add.mock.results[add.mock.calls.findIndex(([{ name }]) => name === "lifecycle")].value;
-  const client = await cluster.client();
-  const until = (promise) => cluster.until(promise);
+  const { cluster, client, until, wake } = await collectingCluster();
   const setRules = (lifecycle) =>
     client.put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle })));
   await until(setRules([{ id: "rule", prefix: "", tags: {}, ...rule }]));
@@ -81,7 +70,7 @@ async function bucketWith(rule) {
       await interruption;
       await spend.call(this, cost);
     });
-    worker.wake();
+    wake("lifecycle");
     cluster.runtime.advance(5 * SECOND_MS + SETTINGS_KNOWN_MS);
     expect(interruption).toBeDefined();
     await until(interruption);
@@ -126,11 +115,8 @@ test("an old version stays if its rule is removed just before it would be discar
   expect(await versionsOf("/b/f")).toStrictEqual([2, 1]);
 });
 
-test.if(LONG)("an old version that is current again is not discarded", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
-  const client = await cluster.client();
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+test("an old version that is current again is not discarded", async () => {
+  const { cluster, client, until, wake, run } = await collectingCluster(THREE_NODES);
   const lifecycle = [{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }];
   await until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
   for (let version = 1; version <= 10; version += 1) await until(client.put("/b/f", BYTES));
@@ -138,32 +124,27 @@ test.if(LONG)("an old version that is current again is not discarded", async () 
   const [deletion] = await until(client.versions("/b/f"));
   cluster.skewAllClocks(A_DAY_LATER_MS);
   const before = cluster.accepts.length;
+  wake("lifecycle");
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
-  cluster.runtime.advance(HOUR_MS / 5);
+  await run("lifecycle");
   expect((await until(client.versions("/b/f"))).map(({ version }) => version)).toEqual([10]);
 });
 
-test.if(LONG)("a file with the highest name in its bucket does not stop the search", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
-  const client = await cluster.client();
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+test("a file with the highest name in its bucket does not stop the search", async () => {
+  const { cluster, client, until, run } = await collectingCluster();
   const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: HOUR_MS }];
   await until(client.put(bucketName("/c"), new TextEncoder().encode(JSON.stringify({ lifecycle }))));
   await until(client.put("/b/\u{10FFFF}x", BYTES));
   await until(client.put("/c/f", BYTES));
   cluster.skewClock(1, 2 * HOUR_MS);
   await until(client.confirmClock(cluster.runtime.clock.wallMs()));
-  cluster.runtime.advance(HOUR_MS / 5);
+  await run("lifecycle");
   expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
 });
 
-test.if(LONG)("a rule that was removed discards nothing more", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
-  const client = await cluster.client();
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+test("a rule that was removed discards nothing more", async () => {
+  const { cluster, client, until, wake, run } = await collectingCluster(THREE_NODES);
   const set = (lifecycle: readonly object[]) =>
     until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
   await set([{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }]);
@@ -171,10 +152,11 @@ test.if(LONG)("a rule that was removed discards nothing more", async () => {
   cluster.runtime.advance(1_000); // the last accepts arrive
   cluster.skewAllClocks(A_DAY_LATER_MS);
   const before = cluster.accepts.length;
+  wake("lifecycle");
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await set([]);
   cluster.runtime.advance(SETTINGS_KNOWN_MS);
   const kept = (await until(client.versions("/b/f"))).length;
-  cluster.runtime.advance(HOUR_MS / 60);
+  await run("lifecycle");
   expect([(await until(client.versions("/b/f"))).length, kept > 1]).toEqual([kept, true]);
 });

@@ -17,7 +17,6 @@ import { Workers } from "../../../src/core/workers/workers.ts";
 import { ChunkCollector } from "../../../src/datanode/garbage/chunk-collector.ts";
 import { FOUND_CHARACTERS_MAX } from "../../../src/datanode/garbage/purge-scan.ts";
 import { PurgeService } from "../../../src/datanode/garbage/purge-service.ts";
-import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -215,7 +214,7 @@ test("a purge works on full disks, also for files whose current version is small
   expect([await versions("/f"), chunks()]).toEqual([[2], 0]);
 });
 
-test.if(LONG)("a put that is under way survives a purge, unless uploads are purged", async () => {
+test("a put that is under way survives a purge, unless uploads are purged", async () => {
   const { cluster, client, until, bytes, chunks } = await start();
   const begin = (path: string, options: object) => {
     const { content, resume } = stalling();
@@ -324,7 +323,7 @@ test("a bucket without a trash keeps nothing, but lets a reader finish", async (
   expect([chunks(), await trash(), cluster.fatal]).toEqual([6, [], []]);
 });
 
-test.if(LONG)("DataNodes find out by themselves that a bucket has no trash, and purge what it has kept", async () => {
+test("DataNodes find out by themselves that a bucket has no trash, and purge what it has kept", async () => {
   const { cluster, client, until, put, set, versions, trash, chunks } = await start();
   await put("/idle/f", large(1), large(2));
   await put("/idle/gone", large(3));
@@ -338,7 +337,7 @@ test.if(LONG)("DataNodes find out by themselves that a bucket has no trash, and 
   expect([await versions("/idle/f"), chunks(), await trash()]).toEqual([[2], 6, []]);
 });
 
-test.if(LONG)("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
+test("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
   const { cluster, client, until, put, set, versions } = await start();
   const rule = { id: "rule", arn: "arn:minio:sqs::index:webhook", events: [], prefix: "", suffix: "", since: "" };
   const added = { versioned: [{ fromMs: 0 }], objectLock: {}, notifications: [rule] };

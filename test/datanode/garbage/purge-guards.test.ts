@@ -1,0 +1,199 @@
+/** What purges, and the sweeps of buckets without a trash, must keep. */
+
+import { expect, spyOn, test } from "bun:test";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { partName, uploadName } from "../../../src/core/base/register-name.ts";
+import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
+import { OPERATION_BUDGET_MS } from "../../../src/core/limits.ts";
+import { headAlone, NO_VERSION } from "../../../src/core/register/head.ts";
+import { PurgeStep } from "../../../src/core/wire/messages.ts";
+import { Workers } from "../../../src/core/workers/workers.ts";
+import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
+import { NoTrashCollector } from "../../../src/datanode/garbage/no-trash-collector.ts";
+import { Purge } from "../../../src/datanode/garbage/purge.ts";
+import { RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
+import { TombstoneCollector } from "../../../src/datanode/garbage/tombstone-collector.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { collectingCluster, HOUR_MS, interrupt, newChunk, SMALL, VERSIONED } from "./collecting-cluster.ts";
+
+const ALL = { trash: true, versions: true };
+const REQUEST = { ...ALL, id: "0".repeat(16), prefix: "/", beforeMs: 2 ** 50, uploads: false, versioned: [], absent: [] };
+/** With this many versions, some are in the archive. */
+const MANY = 30;
+
+test("a sweep takes nothing from a bucket that has a trash again", async () => {
+  const { cluster, until, putAndDelete, set, run, versions } = await collectingCluster();
+  await until(putAndDelete("/b/f"));
+  using heads = interrupt(Purge, "heads", () => set("/b", {}));
+  await until(set("/b", { hasNoTrash: true }));
+  await run("lifecycle");
+  cluster.runtime.advance(10_000);
+  expect(heads).toHaveBeenCalled();
+  expect(await versions("/b/f")).toEqual([[2, 1]]);
+});
+
+test("a sweep leaves a fresh tombstone for retries, and chunks for running downloads", async () => {
+  const { cluster, client, until, set, run, versions, chunkFiles } = await collectingCluster();
+  await until(client.put("/b/f", newChunk()));
+  await until(client.remove("/b/f"));
+  await until(set("/b", { hasNoTrash: true }));
+  await run("lifecycle");
+  cluster.runtime.advance(20_000);
+  expect(await versions("/b/f")).toEqual([[2]]);
+  expect(chunkFiles()).toHaveLength(1);
+});
+
+test("a deletion without a trash erases only its own bare tombstone, after its client has stopped retrying", () => {
+  const runtime = new FakeRuntime();
+  const own = headAlone({ ...NO_VERSION, writtenAtMs: runtime.clock.wallMs() });
+  const later = headAlone({ ...NO_VERSION, writtenAtMs: runtime.clock.wallMs() + 1 });
+  const heads = [own, later, { ...own, history: [NO_VERSION] }, { ...own, older: { archived: [1, 1] } }];
+  const erased = [];
+  const tombstones = { eraseNow: async (_, isDue) => erased.push(...heads.filter(isDue)) };
+  const coordinator = { buckets: { watch: () => {} } };
+  new NoTrashCollector({ runtime, tombstones, coordinator }, new Workers({ runtime })).deleted("/b/f");
+  runtime.advance(OPERATION_BUDGET_MS - 1_000);
+  expect(erased).toEqual([]);
+  runtime.advance(2_000);
+  expect(erased).toEqual([own]);
+});
+
+test("a file that is deleted again just before its tombstone is erased stays in the trash", async () => {
+  const { client, until, putAndDelete, versions } = await collectingCluster();
+  await until(putAndDelete("/f"));
+  using _ = interrupt(TombstoneCollector, "eraseNow", () => putAndDelete("/f"));
+  expect(await until(client.purge("/", ALL))).toMatchObject({ waitingTombstones: 0 });
+  expect(await versions("/f")).toEqual([[4, 3, 2]]);
+});
+
+test.each(["deleted", "moved"])("a %s file that is written again while the trash is emptied keeps its history", async (how) => {
+  const { client, until, put, versions } = await collectingCluster();
+  await until(put("/f"));
+  if (how === "moved") await until(client.move("/f", "/g"));
+  await until(client.remove(how === "moved" ? "/g" : "/f"));
+  using drop = interrupt(Coordinator, "dropVersions", () => put("/f"));
+  await until(client.purge("/f", { trash: true }));
+  expect(drop).toHaveBeenCalled();
+  expect((await versions("/f"))[0]).toContain(1);
+});
+
+test("emptying the trash takes the old name of a moved file only together with that file", async () => {
+  const { client, until, put, skip, versions } = await collectingCluster();
+  const paths = ["/live", "/recent", "/due"];
+  for (const path of paths) await until(put(path).then(() => client.move(path, `/to${path}`)));
+  await until(client.remove("/to/due"));
+  skip(2 * HOUR_MS);
+  await until(client.remove("/to/recent"));
+  await until(client.purge("/", { trash: true, olderMs: HOUR_MS }));
+  expect((await versions(...paths)).map((numbers) => numbers.includes(1))).toEqual([true, true, false]);
+});
+
+test("a recently deleted file keeps its tombstone and all its versions, however old these are", async () => {
+  const { client, until, put, skip, versions } = await collectingCluster();
+  await until(put("/f", 2));
+  skip(2 * HOUR_MS);
+  for (const path of ["/f", "/bare"]) await until(client.remove(path, { always: true }));
+  await until(client.purge("/", { trash: true, olderMs: HOUR_MS }));
+  expect(await versions("/f", "/bare")).toEqual([[3, 2, 1], [1]]);
+});
+
+test("a delete marker stays unless its bucket is named", async () => {
+  const { client, until, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(client.remove("/b/f", { always: true }));
+  await until(client.purge("/", ALL));
+  expect(await versions("/b/f")).toEqual([[1]]);
+});
+
+test("archived versions stay if they are young or not asked for, or if their bucket has lost its settings", async () => {
+  const { client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  await until(client.purge("/", { trash: true, versioned: ["/b"] }));
+  await until(client.purge("/", { versions: true, olderMs: HOUR_MS, versioned: ["/b"] }));
+  await until(set("/b", {}));
+  await until(client.purge("/", ALL));
+  expect((await versions("/b/f"))[0]).toHaveLength(MANY);
+});
+
+test("emptying the trash leaves the archive of a file that is re-created meanwhile", async () => {
+  const { client, until, put, putAndDelete, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(putAndDelete("/b/f", MANY));
+  using _ = interrupt(Coordinator, "discard", () => put("/b/f"));
+  await until(client.purge("/", { trash: true, versioned: ["/b"] }));
+  expect((await versions("/b/f"))[0]).toHaveLength(MANY + 2);
+});
+
+test.each([0, MANY])("a tombstone stays while a locked version is behind it and %d others", async (count) => {
+  const { client, until, putAndDelete, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(client.put("/b/f", SMALL, { headers: () => ({ [LOCK.HOLD]: "ON" }) }));
+  await until(putAndDelete("/b/f", count));
+  await until(client.purge("/", { trash: true, versioned: ["/b"] }));
+  expect(await versions("/b/f")).toEqual([[count + 2, 1]]);
+});
+
+test.each([
+  ["of older uploads", "/", { uploads: true, olderMs: HOUR_MS }],
+  ["of another directory", "/a", { uploads: true }],
+  ["of the trash and old versions", "/", ALL],
+  ["that is a dry run", "/", { uploads: true, dryRun: true }],
+])("every kind of running upload survives a purge %s", async (_, prefix, options) => {
+  const { client, until, slowPut, chunkFiles } = await collectingCluster();
+  const upload = await until(client.uploads.begin("/ab/parts", {}, ""));
+  const part = await until(client.uploads.put(upload, 1, newChunk(), { headers: () => ({}) }));
+  const puts = [slowPut("/ab/plain"), slowPut("/ab/resumable", { resumeKey: "key" })];
+  await until(client.purge(prefix, options));
+  expect(chunkFiles()).toHaveLength(3);
+  expect(await until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();
+  for (const { finish } of puts) expect(await finish()).toBeUndefined();
+  expect(await until(codeFrom(client.uploads.complete(upload, [part], {}, {})))).toBeUndefined();
+});
+
+test("a dry run does not even remove a part whose upload has ended", async () => {
+  const { client, until, put } = await collectingCluster();
+  await until(put(partName("/b/f", "0".repeat(16), 1)));
+  using remove = spyOn(Coordinator.prototype, "remove");
+  await until(client.purge("/", { uploads: true, dryRun: true }));
+  expect(remove).not.toHaveBeenCalled();
+  await until(client.purge("/", { uploads: true }));
+  expect(remove).toHaveBeenCalledTimes(1);
+});
+
+test("an upload that begins again under the same name during a purge is not aborted", async () => {
+  const { client, until, put } = await collectingCluster();
+  const name = uploadName("/f", "0".repeat(16));
+  await until(put(name));
+  using remove = interrupt(Coordinator, "remove", () => put(name));
+  expect(await until(client.purge("/", { uploads: true }))).toMatchObject({ abortedUploads: 0 });
+  expect(remove).toHaveBeenCalled();
+});
+
+test("a purge does not collect the chunks of a version that is being proposed", async () => {
+  const { client, until, slowPut, chunkFiles } = await collectingCluster();
+  slowPut("/f");
+  using _ = spyOn(RecentPuts.prototype, "of").mockReturnValue({ stage: "proposing", quietMs: 0 });
+  await until(client.purge("/", ALL));
+  expect(chunkFiles()).toHaveLength(1);
+});
+
+test("a request with the same ID does not continue a purge that has another scope", async () => {
+  const { cluster, until, putAndDelete, versions } = await collectingCluster();
+  await until(putAndDelete("/f"));
+  const { node } = cluster.member(1);
+  await until(node.purge({ ...REQUEST, step: PurgeStep.BEGIN }));
+  for (const other of [{ dryRun: true }, { prefix: "/other" }, { beforeMs: 1 }, { trash: false }])
+    await until(node.purge({ ...REQUEST, ...other, step: PurgeStep.HEADS }));
+  expect(await versions("/f")).toEqual([[2, 1]]);
+});
+
+test("a purge stops when its client has gone", async () => {
+  const { cluster, until, putAndDelete, versions } = await collectingCluster();
+  await until(putAndDelete("/f"));
+  using _ = interrupt(Purge, "heads", () => sleep(cluster.runtime.timers, 11_000));
+  await until(cluster.member(1).node.purge({ ...REQUEST, step: PurgeStep.HEADS }));
+  cluster.runtime.advance(12_000);
+  expect(await versions("/f")).toEqual([[2, 1]]);
+});

@@ -1,0 +1,102 @@
+/** What the tombstone collector must keep, with the default periods. */
+
+import { expect, test } from "bun:test";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
+import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
+import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { answerInstead, collectingCluster, interrupt, MINUTE_MS, VERSIONED } from "./collecting-cluster.ts";
+
+const COLLECTOR = "tombstone-collector";
+
+test("a deleted file stays in the trash for seven days, and a live file is never watched", async () => {
+  const { cluster, until, put, putAndDelete, skip, run, versions } = await collectingCluster();
+  await until(Promise.all([putAndDelete("/deleted"), put("/live", 2)]));
+  await run(COLLECTOR);
+  skip(7 * DAY_MS - MINUTE_MS);
+  await run(COLLECTOR);
+  expect(await versions("/deleted")).toEqual([[2, 1]]);
+  skip(MINUTE_MS);
+  await run(COLLECTOR);
+  expect(await versions("/deleted", "/live")).toEqual([[], [2, 1]]);
+  expect(cluster.member(1).node.metrics()).toMatch(/^qdfs_tombstones 0$/m);
+});
+
+test("each deletion is watched for an hour, however old it seems", async () => {
+  const { until, putAndDelete, skip, run, versions } = await collectingCluster();
+  await until(putAndDelete("/f"));
+  await run(COLLECTOR);
+  await until(putAndDelete("/f"));
+  for (const spanMs of [8 * DAY_MS, 59 * MINUTE_MS]) {
+    skip(spanMs);
+    await run(COLLECTOR);
+    expect(await versions("/f")).toEqual([[4, 3, 2, 1]]);
+  }
+  skip(MINUTE_MS);
+  await run(COLLECTOR);
+  expect(await versions("/f")).toEqual([[]]);
+});
+
+test.each([
+  ["put", "dropVersions", Coordinator],
+  ["putAndDelete", "dropVersions", Coordinator],
+  ["putAndDelete", "spend", RateLimit],
+])("a due file that changes meanwhile keeps its history (%s before %s)", async (change, method, type) => {
+  const store = await collectingCluster();
+  await store.until(store.putAndDelete("/f"));
+  await store.run(COLLECTOR);
+  store.skip(8 * DAY_MS);
+  using _ = interrupt(type, method, () => store[change]("/f"));
+  await store.run(COLLECTOR);
+  expect(await store.versions("/f")).toEqual([change === "put" ? [3, 2, 1] : [4, 3, 2, 1]]);
+});
+
+test("a deleted file in a bucket with versioning never leaves the trash", async () => {
+  const { until, putAndDelete, set, skip, run, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  for (const path of ["/b/f", "/plain/f"]) await until(putAndDelete(path));
+  await run(COLLECTOR);
+  skip(8 * DAY_MS);
+  await run(COLLECTOR);
+  expect(await versions("/b/f", "/plain/f")).toEqual([[2, 1], []]);
+});
+
+test("the mark of a left-out object outlasts the trash and a purge", async () => {
+  const { client, until, skip, run } = await collectingCluster({ isOpen: true });
+  await until(client.requireFeature("leftOutObjects", ""));
+  await until(client.leftOut.add("/b/f"));
+  await run(COLLECTOR);
+  skip(8 * DAY_MS);
+  await run(COLLECTOR);
+  await until(client.purge("/", { trash: true }));
+  expect(await until(client.leftOut.read("/b/f"))).toBe("all");
+});
+
+test("an unfinished upload stays for a week, and a file does not expire with it", async () => {
+  const { client, until, put, skip, run, versions } = await collectingCluster();
+  await until(put("/b/f"));
+  const upload = await until(client.uploads.begin("/b/f", {}, ""));
+  skip(7 * DAY_MS - MINUTE_MS);
+  await run(COLLECTOR);
+  expect(await until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();
+  skip(MINUTE_MS);
+  await run(COLLECTOR);
+  expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
+  expect(await versions("/b/f")).toEqual([[1]]);
+});
+
+test("a tombstone is erased only when every replica is ready, and last at its home", async () => {
+  const { cluster, client, until, putAndDelete } = await collectingCluster({ n: 3, w: 2, r: 2 });
+  await until(putAndDelete("/f"));
+  const last = cluster.map.partitions[0].sets[0].nodes[2];
+  const copiesIfLast = async (answer) => {
+    using _ = answerInstead(({ erase }, node) => (erase && node === last ? answer(erase) : undefined));
+    await until(client.purge("/", { trash: true }));
+    return cluster.members.filter(({ store }) => store.register("/f")).length;
+  };
+  expect(await copiesIfLast(() => ({ erased: { ready: false } }))).toBe(3);
+  expect(await copiesIfLast(() => Promise.reject(new QdfsError("DEADLINE", "no answer")))).toBe(3);
+  expect(await copiesIfLast(({ remove }) => ({ erased: { ready: !remove } }))).toBe(2);
+  expect(await copiesIfLast(() => undefined)).toBe(0);
+});
