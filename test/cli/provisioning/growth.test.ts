@@ -7,6 +7,7 @@ import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { examineSettings } from "../../../src/frontends/console/cluster/examine-settings.ts";
 import { storedPolicyWarnings } from "../../../src/frontends/iam/stored-policy-warnings.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
+import { mergeUsers } from "../../../src/frontends/iam/users/merge.ts";
 import { NO_USERS, type Users } from "../../../src/frontends/iam/users/model.ts";
 import { usersPolicyWarnings } from "../../../src/frontends/iam/users/policy-warnings.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
@@ -28,18 +29,23 @@ function provisioned(before: Users, text: string): Users {
 
 /** How many entries of maps `work` looks up, copies or searches. */
 function mapSteps(work: () => unknown): number {
-  const { get, values, [Symbol.iterator]: entries } = Map.prototype;
+  const { get, has, values, [Symbol.iterator]: entries } = Map.prototype;
   let steps = 0;
   const counted = (method) =>
     function (key) {
-      steps += method === get ? 1 : this.size;
+      steps += method === get || method === has ? 1 : this.size;
       return method.call(this, key);
     };
-  Object.assign(Map.prototype, { get: counted(get), values: counted(values), [Symbol.iterator]: counted(entries) });
+  Object.assign(Map.prototype, {
+    get: counted(get),
+    has: counted(has),
+    values: counted(values),
+    [Symbol.iterator]: counted(entries),
+  });
   try {
     work();
   } finally {
-    Object.assign(Map.prototype, { get, values, [Symbol.iterator]: entries });
+    Object.assign(Map.prototype, { get, has, values, [Symbol.iterator]: entries });
   }
   return steps;
 }
@@ -57,6 +63,18 @@ test("adding, checking and removing ten times the users takes at most fifteen ti
     return { adding, checking, removing };
   });
   for (const step of Object.keys(few)) expect(many[step] / few[step], step).toBeLessThan(15);
+});
+
+test("storing and importing ten times the policies with claims takes at most fifteen times the steps", () => {
+  const Statement = [{ Effect: "Allow", Action: "s3:GetObject", Resource: `arn:aws:s3:::home/\${jwt:sub}/*` }];
+  const text = JSON.stringify({ Version: "2012-10-17", Statement });
+  const [few, many] = [20, 200].map((length) =>
+    mapSteps(() => {
+      const stored = changes.inBatch(Array.from({ length }, (_, n) => changes.putPolicy(`p${n}`, text)))(NO_USERS, CONTEXT);
+      expect(mergeUsers(NO_USERS, stored, CONTEXT).users.reviewedPolicies.size).toBe(length);
+    }),
+  );
+  expect(many / few).toBeLessThan(15);
 });
 
 test("a batch has the result of its single changes, and never alters its input", () => {

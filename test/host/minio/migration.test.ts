@@ -462,7 +462,7 @@ test("policies with claims are kept, and a stored OpenID provider is an obstacle
     const output = { ...parts.output, warning: (text) => warnings.push(text) };
     const { users } = await new Move({ ...parts, output, root: minio.root, inventory: join(newDir(), "inventory") }).survey();
     expect([...users.policies.keys()]).toEqual(["homes"]);
-    expect(users.reviewedPolicies.map(({ name }) => name)).toEqual(["homes"]);
+    expect([...users.reviewedPolicies.keys()]).toEqual(["homes"]);
     expect(warnings).toEqual([expect.stringMatching(/session with the policy "homes".*s3:DeleteObjectVersion/)]);
     return obstacles.join();
   };

@@ -14,6 +14,7 @@ import type { Random } from "../../../core/ports.ts";
 import type { AccessKey } from "../keys/open-keys.ts";
 import { unknownSecret } from "./changes.ts";
 import { KEY_LIMITS, type Users } from "./model.ts";
+import { listReviews, reviewsByName } from "./reviewed-policies.ts";
 import { UsersError } from "./users-error.ts";
 
 export interface DecodedUsers {
@@ -94,6 +95,7 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
     users: users.map(({ secretKey, ...user }) => user),
     groups: [...all.groups.values()],
     policies: [...all.policies.values()],
+    reviewedPolicies: listReviews(all),
     serviceAccounts: serviceAccounts.map(({ secretKey, ...serviceAccount }) => serviceAccount),
   });
   const secrets = JSON.stringify({ hash: hashOf(listed), secrets: [...users, ...serviceAccounts].map((one) => one.secretKey) });
@@ -125,6 +127,7 @@ export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, r
     users: new Map(listed.users.map((user, at) => [user.name, { ...user, ...secretAt(at) }])),
     groups: new Map(listed.groups.map((group) => [group.name, group])),
     policies: new Map(listed.policies.map((policy) => [policy.name, policy])),
+    reviewedPolicies: reviewsByName(listed.reviewedPolicies),
     serviceAccounts: new Map(
       listed.serviceAccounts.map((one, at) => [one.accessKey, { ...one, ...secretAt(listed.users.length + at) }]),
     ),

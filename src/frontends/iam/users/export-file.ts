@@ -7,6 +7,7 @@ import { USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import { ENTRIES } from "./encoding.ts";
 import { type ConvertedUsers, fromMinio, MINIO_RECORDS, type MinioRecords } from "./minio-records.ts";
 import type { Users } from "./model.ts";
+import { listReviews, reviewsByName } from "./reviewed-policies.ts";
 
 const FORMAT = "qdfs-users-1";
 const NO_EXPIRY =
@@ -24,7 +25,8 @@ const ExportFile = v.object({
   reviewedPolicies: v.optional(v.array(v.strictObject(ENTRIES.reviewedPolicy))),
 });
 
-export function exportFile({ users, groups, policies, serviceAccounts, keyLocks, reviewedPolicies }: Users): Uint8Array {
+export function exportFile(all: Users): Uint8Array {
+  const { users, groups, policies, serviceAccounts, keyLocks } = all;
   const withoutUnknownSecret = <Entry extends { readonly needsSecret?: boolean | undefined }>(entry: Entry): Entry =>
     entry.needsSecret ? { ...entry, secretKey: "" } : entry;
   const file = {
@@ -34,7 +36,7 @@ export function exportFile({ users, groups, policies, serviceAccounts, keyLocks,
     policies: [...policies.values()],
     serviceAccounts: [...serviceAccounts.values()].map(withoutUnknownSecret),
     keyLocks,
-    reviewedPolicies,
+    reviewedPolicies: listReviews(all),
   };
   return Buffer.from(`${JSON.stringify(file, undefined, 1)}\n`);
 }
@@ -60,7 +62,7 @@ export function parseExportFile(bytes: Uint8Array, rootUser: string | undefined,
     policies: byName(file.policies, ({ name }) => name),
     serviceAccounts: byName(file.serviceAccounts, ({ accessKey }) => accessKey),
     keyLocks: file.keyLocks,
-    reviewedPolicies: file.reviewedPolicies,
+    reviewedPolicies: reviewsByName(file.reviewedPolicies),
   };
   return { users, leftOut: [] };
 }

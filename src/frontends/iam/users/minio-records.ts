@@ -5,7 +5,7 @@ import { ROOT_USER } from "./changes.ts";
 import { locksFor } from "./key-locks.ts";
 import { type Group, MINIO_ID_PREFIX, type NamedPolicy, type ServiceAccount, type User, type Users } from "./model.ts";
 import { BUILT_IN_POLICIES } from "./named-policies.ts";
-import { withReview } from "./reviewed-policies.ts";
+import { withReviews } from "./reviewed-policies.ts";
 
 const Status = v.optional(v.string(), "");
 const Mapping = v.object({ policy: v.nullish(v.string(), "") });
@@ -115,7 +115,7 @@ export function fromMinio(
   const keyLocks = locksFor(serviceAccounts.values());
   const converted: Users = { serial: 0, users, groups, policies, serviceAccounts, keyLocks };
   // Their conditions on claims have been in force on MinIO, unlike some of release 0.5.0.
-  return { users: [...policies.keys()].reduce((all, name) => withReview(all, name, true), converted), leftOut };
+  return { users: withReviews(converted, [...policies.keys()], () => true), leftOut };
 }
 
 /** Restores a policy as its author wrote it. MinIO stores an empty `Action` beside `NotAction`, and the resource `*` as `**`. */

@@ -110,6 +110,8 @@ export interface OidcState {
   readonly recordings?: number | undefined;
 }
 
+export type ReviewedPolicy = Readonly<Record<"name" | "digest", string>>;
+
 export interface Users {
   /** Rises with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
   readonly serial: number;
@@ -121,8 +123,8 @@ export interface Users {
   readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
   /** At most one for each access key, oldest first. */
   readonly keyLocks?: readonly KeyLock[] | undefined;
-  /** See reviewed-policies.ts. */
-  readonly reviewedPolicies?: readonly Readonly<Record<"name" | "digest", string>>[] | undefined;
+  /** By name. See reviewed-policies.ts. */
+  readonly reviewedPolicies?: ReadonlyMap<string, ReviewedPolicy> | undefined;
   /** Undefined until a gateway has a provider. */
   readonly oidc?: OidcState | undefined;
 }

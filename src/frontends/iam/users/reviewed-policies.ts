@@ -3,23 +3,38 @@
  * Release 0.5.0 keeps the list when it replaces a policy, so each entry holds for one text only. Pure.
  */
 import { createHash } from "node:crypto";
-import type { NamedPolicy, Users } from "./model.ts";
+import { replaced, withDraft } from "./draft.ts";
+import type { NamedPolicy, ReviewedPolicy, Users } from "./model.ts";
 
 /** Whether the policy uses claims, and has not been stored since an earlier release did so. */
-export function hasEarlierReading({ policies, reviewedPolicies = [] }: Users, name: string): boolean {
+export function hasEarlierReading({ policies, reviewedPolicies }: Users, name: string): boolean {
   const policy = policies.get(name);
   if (policy === undefined || !mayUseClaims(policy)) return false;
-  return reviewedPolicies.find((one) => one.name === name)?.digest !== digestOf(policy);
+  return reviewedPolicies?.get(name)?.digest !== digestOf(policy);
 }
 
 /** Records whether the policy that `all` has under this name, if any, gets today's reading. */
 export function withReview(all: Users, name: string, isReviewed: boolean): Users {
   const policy = all.policies.get(name);
-  const entries = [
-    ...(all.reviewedPolicies ?? []).filter((one) => one.name !== name && all.policies.has(one.name)),
-    ...(isReviewed && policy !== undefined && mayUseClaims(policy) ? [{ name, digest: digestOf(policy) }] : []),
-  ];
-  return { ...all, reviewedPolicies: entries.length === 0 ? undefined : entries };
+  const entry = isReviewed && policy !== undefined && mayUseClaims(policy) ? { name, digest: digestOf(policy) } : undefined;
+  if (entry === undefined && !all.reviewedPolicies?.has(name)) return all;
+  return { ...all, reviewedPolicies: replaced(all.reviewedPolicies ?? new Map(), name, entry) };
+}
+
+/** As `withReview`, for many policies. */
+export function withReviews(all: Users, names: readonly string[], isReviewed: (name: string) => boolean): Users {
+  return withDraft(all, (draft) => names.reduce((result, name) => withReview(result, name, isReviewed(name)), draft));
+}
+
+/** The entries as they are stored, without those whose policy an earlier release has removed. */
+export function listReviews({ policies, reviewedPolicies }: Users): readonly ReviewedPolicy[] | undefined {
+  const entries = [...(reviewedPolicies?.values() ?? [])].filter(({ name }) => policies.has(name));
+  return entries.length === 0 ? undefined : entries;
+}
+
+/** The reverse of `listReviews`. */
+export function reviewsByName(entries: readonly ReviewedPolicy[] | undefined): Users["reviewedPolicies"] {
+  return entries && new Map(entries.map((entry) => [entry.name, entry]));
 }
 
 /** JSON can spell any letter with an escape. */
