@@ -9,7 +9,8 @@ import { LeaveStep, NodeState, Standing } from "../../src/core/wire/messages.ts"
 import { Workers } from "../../src/core/workers/workers.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
-import { isRebuild, RebuildWindow } from "../../src/datanode/migration/rebuild.ts";
+import { RebuildWindow } from "../../src/datanode/migration/rebuild-window.ts";
+import { isRebuild } from "../../src/core/cluster/map/rebuild.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -100,7 +101,7 @@ test.each([
   ["REPLACED", "DOWN", true],
 ])("a move away from a DataNode that is %s and %s is a rebuild: %p", (standing, state, expected) => {
   const nodes = [{ number: 1, standing: Standing[standing], state: NodeState[state] }, { number: 2 }, { number: 3 }];
-  expect(isRebuild({ nodes }, { from: { nodes: [1, 2] }, to: { nodes: [2, 3] } })).toBe(expected);
+  expect(isRebuild({ nodes }, { sets: [{ nodes: [1, 2] }, { nodes: [2, 3] }] })).toBe(expected);
 });
 
 test("a rebuild overtakes a long rebalancing, which continues afterwards", () => {
@@ -118,10 +119,39 @@ test("a rebuild overtakes a long rebalancing, which continues afterwards", () =>
   order(0);
   runtime.advance(5_000);
   order(0, 1);
-  runtime.advance(55_000);
+  runtime.advance(100);
   expect(order(0, 1)).toEqual([false, true]);
-  runtime.advance(150_000);
+  runtime.advance(300_000);
   expect(order(0, 1)).toEqual([true, true]);
+});
+
+test("rebuilds begin while rebalancings fill the limit of changing partitions", async () => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 6, partitions: 16, changingMax: 1 });
+  const { order } = PartitionMigration.prototype;
+  const isRebuilt = ({ partition }) => isRebuild(cluster.map, cluster.map.partitions[partition]);
+  const stalled = spyOn(PartitionMigration.prototype, "order").mockImplementation(function (of) {
+    return order.call(this, of.filter(isRebuilt));
+  });
+  const leave = (node: number, step: LeaveStep) => cluster.until(cluster.superNode.leave({ node, step, dryRun: false, acceptLoss: false }));
+  const eventually = (holds: () => boolean) => expect(cluster.runtime.advanceUntil(holds, 300_000)).toBe(true);
+  const changing = () => cluster.map.partitions.filter(({ sets }) => sets.length > 1);
+  const uses = (node: number, partitions = cluster.map.partitions) => partitions.some(({ sets }) => sets.some(({ nodes }) => nodes.includes(node)));
+  await leave(1, LeaveStep.DRAIN);
+  eventually(() => changing().length > 0);
+  const rebalancings = changing();
+  const lost = cluster.members.find(({ number }) => uses(number) && !uses(number, rebalancings)).number;
+  cluster.crash(lost);
+  eventually(() => cluster.map.nodes.some(({ state }) => state === NodeState.DOWN));
+  await leave(lost, LeaveStep.REMOVE_DEAD);
+  let mostChanging = 0;
+  eventually(() => {
+    mostChanging = Math.max(mostChanging, changing().length);
+    return !uses(lost) && changing().length === 1;
+  });
+  expect([changing(), mostChanging]).toEqual([rebalancings, 2]);
+  stalled.mockRestore();
+  eventually(() => !uses(1));
+  expect(cluster.fatal).toEqual([]);
 });
 
 test("the window of a rebuild shrinks when chunks become slow, and chunks that were already there do not widen it", () => {

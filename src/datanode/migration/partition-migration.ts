@@ -27,6 +27,7 @@ import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { isRebuild } from "../../core/cluster/map/rebuild.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { ballotIn, isAbsent } from "../../core/register/ballot.ts";
@@ -41,7 +42,7 @@ import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
 import { MigrationThrottle } from "./migration-throttle.ts";
-import { isRebuild, RebuildWindow } from "./rebuild.ts";
+import { RebuildWindow } from "./rebuild-window.ts";
 
 /**
  * Files that one DataNode copies at a time. They form batches: their requests share messages, and their writes share a commit.
@@ -56,8 +57,8 @@ const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
 const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
 const INVENTORY_AGAIN_MS = 5_000;
-/** While a rebuild waits for the next round, a round spends at most this long on rebalancing. */
-const REBALANCING_TURN_MS = 30_000;
+
+type Kind = "rebuild" | "rebalancing";
 
 /** The progress of copying one partition to its new replicas. */
 interface Job {
@@ -102,6 +103,8 @@ export class PartitionMigration {
   readonly #jobs = new Map<number, Job>();
   /** For each replica, the number of requests to copy something that it has not answered yet. */
   readonly #unanswered = new Map<NodeNumber, number>();
+  /** The kinds of jobs whose loop is running. */
+  readonly #running = new Set<Kind>();
   readonly #throttle: MigrationThrottle;
   readonly #rebuildWindow = new RebuildWindow();
   readonly #worker: Worker;
@@ -115,7 +118,6 @@ export class PartitionMigration {
     this.#worker = workers.add({
       name: "migration",
       unit: "items",
-      step: () => this.#round(),
       busyShare: () => (this.#isRebuilding() ? 1 : this.#throttle.busyShare),
       remaining: () => this.#jobs.values().reduce((sum, job) => sum + itemsLeftOf(job), 0),
     });
@@ -140,29 +142,35 @@ export class PartitionMigration {
       const { partition, number } = change.of;
       const known = this.#jobs.get(partition);
       const job = known?.change.of.number === number ? known : newJob(change);
-      job.isRebuild = isRebuild(this.#maps.map, change);
+      job.isRebuild = isRebuild(this.#maps.map, change.configuration);
       this.#jobs.set(partition, job);
     }
-    this.#worker.wake();
+    for (const kind of ["rebuild", "rebalancing"] as const)
+      if (!this.#running.has(kind) && this.#open(kind).length > 0) this.#worker.track(this.#run(kind));
     return { carried: [...this.#jobs.values()].map(progressOf) };
   }
 
-  /** Tries once to copy everything that is left. Returns false if nothing was left. */
-  async #round(): Promise<boolean> {
-    const open = this.#open();
-    if (open.length === 0) return false;
+  /** Each kind of job has its own loop, so that a rebuild never waits for the pauses of a rebalancing. */
+  async #run(kind: Kind): Promise<void> {
+    this.#running.add(kind);
+    while (!this.#worker.isStopped && this.#open(kind).length > 0) await this.#round(kind);
+    this.#running.delete(kind);
+  }
+
+  /** Tries once to copy everything that is left. */
+  async #round(kind: Kind): Promise<void> {
+    const open = this.#open(kind);
     const fresh = open.filter((job) => this.#wantsInventory(job));
     if (fresh.length > 0) await this.#takeInventory(fresh);
-    await this.#copyAll(open);
-    if (this.#open().some((job) => open.includes(job))) await this.#worker.pause(MIGRATION_RETRY_MS);
-    return true;
+    await this.#copyAll(open, kind);
+    if (this.#open(kind).some((job) => open.includes(job))) await this.#worker.pause(MIGRATION_RETRY_MS);
   }
 
   /** The unfinished migrations, without those whose configuration has changed. */
-  #open(): readonly Job[] {
+  #open(kind: Kind): readonly Job[] {
     for (const [partition, { change }] of this.#jobs)
       if (this.#maps.numberOfPartition(partition) !== change.of.number) this.#jobs.delete(partition);
-    return [...this.#jobs.values()].filter((job) => !isDone(job));
+    return [...this.#jobs.values()].filter((job) => kindOf(job) === kind && !isDone(job));
   }
 
   /**
@@ -189,26 +197,22 @@ export class PartitionMigration {
     }
   }
 
-  #copyAll(jobs: readonly Job[]): Promise<void> {
+  #copyAll(jobs: readonly Job[], kind: Kind): Promise<void> {
     const bounds = { count: MIGRATION_FILES_IN_FLIGHT, weight: MIGRATION_FILES_IN_FLIGHT };
     return inParallel(
-      this.#steps(jobs),
+      this.#steps(jobs, kind),
       bounds,
       ({ weight }) => weight,
       (step) => this.#attempt(step),
     );
   }
 
-  /** What is left of the jobs, one job after the other. Rebuilds come first. */
-  async *#steps(jobs: readonly Job[]): AsyncGenerator<Step, undefined> {
-    const { clock } = this.#runtime;
-    const rebalancings = jobs.filter((job) => !job.isRebuild);
-    for (const job of jobs.filter((job) => job.isRebuild)) yield* this.#stepsOf(job);
-    const endMs = clock.monotonicMs() + REBALANCING_TURN_MS;
-    for (const job of rebalancings) {
+  /** What is left of the jobs, one job after the other. A job whose kind has changed is left to the other loop. */
+  async *#steps(jobs: readonly Job[], kind: Kind): AsyncGenerator<Step, undefined> {
+    for (const job of jobs) {
       for await (const step of this.#stepsOf(job)) {
+        if (kindOf(job) !== kind) break;
         yield step;
-        if (clock.monotonicMs() >= endMs && this.#isRebuilding()) return;
       }
     }
   }
@@ -376,6 +380,10 @@ export class PartitionMigration {
 
 function newJob(change: Change): Job {
   return { change, isRebuild: false, left: undefined, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", inventoryMs: 0 };
+}
+
+function kindOf(job: Job): Kind {
+  return job.isRebuild ? "rebuild" : "rebalancing";
 }
 
 function isDone({ left }: Job): boolean {

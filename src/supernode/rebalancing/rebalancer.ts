@@ -31,6 +31,7 @@ import {
   redirectsOf,
   takenBack,
 } from "../../core/cluster/map/rebalance-plan.ts";
+import { isRebuild } from "../../core/cluster/map/rebuild.ts";
 import { deadOf, isGone, placeable } from "../../core/cluster/map/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../core/cluster/map/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../core/limits.ts";
@@ -292,10 +293,17 @@ export class Rebalancer {
       return done && of?.number === configuration.number && !changes.has(partition) && mayEnd(map, configuration);
     });
     for (const [partition, configuration] of ended) changes.set(partition, finished(configuration));
-    const noLongerChanging = [...changes.values()].filter(({ sets }) => sets.length === 1).length;
-    const free = this.#changingMax - changing.length + noLongerChanging;
-    for (const { partition, next } of this.#startable(map, budget).slice(0, free)) changes.set(partition, next);
+    const running = changing.map(([partition, known]) => changes.get(partition) ?? known).filter(({ sets }) => sets.length > 1);
+    for (const { partition, next } of this.#withinLimit(map, this.#startable(map, budget), running)) changes.set(partition, next);
     return { changes, ended: ended.map(([partition]) => partition) };
+  }
+
+  /** The changes that fit beside the running ones. Rebalancings may take days, so they do not count against rebuilds. */
+  #withinLimit(map: ClusterMap, startable: readonly Redirect[], running: readonly Configuration[]): readonly Redirect[] {
+    const free = (used: number): number => Math.max(0, this.#changingMax - used);
+    const { rebuilds, rebalancings } = byKind(map, startable);
+    const urgent = rebuilds.slice(0, free(running.filter((one) => isRebuild(map, one)).length));
+    return [...urgent, ...rebalancings.slice(0, free(running.length + urgent.length))];
   }
 
   /** True if finished changes may wait for others, so that they share one change of the map. If all are finished, none waits. */
@@ -375,7 +383,11 @@ export class Rebalancer {
     const up = upIn(map);
     // If a dead replica keeps a partition from serving, the joint configuration ends that outage, even before anything is copied.
     const isServing = (partition: number) => map.partitions[partition]?.sets.every((set) => canServe(set, up));
-    return possible.filter(({ partition, next }) => budget.reserve(partition, joiningIn(next)) || !isServing(partition));
+    // Rebuilds get the free space first.
+    const { rebuilds, rebalancings } = byKind(map, possible);
+    return [...rebuilds, ...rebalancings].filter(
+      ({ partition, next }) => budget.reserve(partition, joiningIn(next)) || !isServing(partition),
+    );
   }
 
   /**
@@ -478,6 +490,13 @@ function withinBudget(map: ClusterMap, { partition, next }: Redirect, budget: Mo
   const [from] = next.sets;
   const { n, w, r } = map.policy;
   return from === current.sets[0] && from?.nodes.length === n && from.w === w && from.r === r ? takenBack(current) : next;
+}
+
+function byKind(map: ClusterMap, changes: readonly Redirect[]): Record<"rebuilds" | "rebalancings", readonly Redirect[]> {
+  const { rebuilds = [], rebalancings = [] } = Object.groupBy(changes, ({ next }) =>
+    isRebuild(map, next) ? "rebuilds" : "rebalancings",
+  );
+  return { rebuilds, rebalancings };
 }
 
 function concernedBy(changes: ReadonlyMap<number, Configuration>): readonly NodeNumber[] {
