@@ -55,7 +55,7 @@ export interface StripeKeeperParts {
   readonly hasTransfers: () => boolean;
   readonly workers: Workers;
   readonly stripeTiming: StripeTiming;
-  /** The operator's limit for moves of shards. Default: MIGRATION_BYTES_PER_SEC. */
+  /** The operator's limit for moved and rebuilt shards. Without it, only moves are limited, to MIGRATION_BYTES_PER_SEC. */
   readonly rebalanceBytesPerSec?: number | undefined;
 }
 
@@ -117,7 +117,7 @@ export class StripeKeeper {
   #workMs = 0;
   #failure = "";
   readonly #moveRate: RateLimit;
-  /** How many of the moved bytes have been counted against that rate. */
+  /** How many bytes of shards have been counted against that rate. */
   #limitedBytes = 0;
   /** The result of the last survey. Undefined if erasure coding is not in use on this node, or no survey has finished yet. */
   survey: Survey | undefined;
@@ -295,12 +295,18 @@ export class StripeKeeper {
       const workedMs = (runtime.clock.monotonicMs() - beganMs) * (step === "code" ? STEPS_IN_FLIGHT : 1);
       await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(workedMs)));
     }
-    // A stripe that lacks shards is rebuilt without this limit.
-    if (step === "move" && stripeSteps.movedBytes > this.#limitedBytes) {
-      const sizeBytes = stripeSteps.movedBytes - this.#limitedBytes;
-      this.#limitedBytes = stripeSteps.movedBytes;
-      await this.#moveRate.spend(sizeBytes);
-    }
+    await this.#keepToRate(step);
+  }
+
+  /** Pauses for the shards that were sent since the last pause. Only the operator's limit slows down a rebuild. */
+  async #keepToRate(step: Step): Promise<void> {
+    const { rebalanceBytesPerSec, stripeSteps } = this.#parts;
+    const limitsRebuilds = rebalanceBytesPerSec !== undefined;
+    if (step !== "move" && !(step === "rebuild" && limitsRebuilds)) return;
+    const sizeBytes = stripeSteps.movedBytes + (limitsRebuilds ? stripeSteps.rebuiltBytes : 0) - this.#limitedBytes;
+    this.#limitedBytes += sizeBytes;
+    // A concurrent step may have counted this step's bytes, so it waits even if there are no new ones.
+    await this.#moveRate.spend(sizeBytes);
   }
 
   /** A DataNode is back, so failed steps are tried again now. */

@@ -271,6 +271,7 @@ export class SimCluster {
       clusterId: this.map.clusterId,
       hostId: this.shape.machines?.[host.index - 1],
       repairedBy: this.shape.repairedBy,
+      rebalanceBytesPerSec: this.shape.rebalanceBytesPerSec,
       coding: this.shape.coding,
       version: VERSION,
       format: this.shape.upgrades && disk.servedAs === 0 ? 1 : FORMAT_LEVEL,

@@ -35,6 +35,7 @@ export interface DataNodeBoot {
   readonly clusterId: string;
   readonly hostId?: string | undefined;
   readonly repairedBy: ClusterShape["repairedBy"];
+  readonly rebalanceBytesPerSec?: number | undefined;
   readonly coding?: ClusterShape["coding"];
   readonly version: string;
   /** The highest format level that it says it can write. */
@@ -95,6 +96,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     version,
     capacityBytes: CAPACITY_BYTES,
     scrubPeriodMs: boot.repairedBy === "comparing" ? Number.POSITIVE_INFINITY : scrubPeriodMs,
+    rebalanceBytesPerSec: boot.rebalanceBytesPerSec,
     stripesSpeed: coding?.speed,
     onFatal,
   });

@@ -24,6 +24,8 @@ export interface ClusterShape {
   readonly keepVersions: number;
   /** How many partitions may change their replicas at a time. */
   readonly changingMax: number;
+  /** As `--rebalance-rate`. */
+  readonly rebalanceBytesPerSec?: number | undefined;
   readonly repairedBy: "scrub" | "comparing" | "both";
   /** The machine of each of the first DataNodes. Those of one machine share its clock. Default: each has its own. */
   readonly machines?: readonly string[];

@@ -8,6 +8,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../../src/core
 import { MIGRATION_BYTES_PER_SEC } from "../../../src/core/limits.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
+import { someBytes } from "../../client/fakes.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -135,6 +136,27 @@ test.if(LONG)("whichever two of six disks lose their shards, every byte is read,
       cluster.runtime.advance(5_000); // all replicas record them
     }
   }
+});
+
+test.each([
+  ["at full speed by default", undefined, 48, 48],
+  // Each of three DataNodes sends four shards at once, and then one in two seconds.
+  ["no faster than the operator's limit", CHUNK_BYTES / 4, 1, 3 * (4 + 3)],
+])("lost shards are rebuilt %s", async (_, rebalanceBytesPerSec, least, most) => {
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 3, rebalanceBytesPerSec });
+  client = await cluster.client();
+  await cluster.until(client.put("/f", someBytes(8 * BYTES.length, 1)));
+  await set(TWO_ONE);
+  eventually(8 * 1.5);
+  for (const shard of shardsAt(1)) {
+    cluster.disk(1).store.loseShard(shard);
+    await cluster.disk(1).files.remove(shard);
+  }
+  for (const { node } of running()) node.stripes.audit.again();
+  cluster.runtime.advanceUntil(() => shardsAt(1).length > 0, 90_000);
+  cluster.runtime.advance(6_000);
+  expect(shardsAt(1).length).toBeWithin(least, most + 1);
+  eventually(8 * 1.5);
 });
 
 test.if(LONG)("moves of shards keep to the rebalancing rate", async () => {
