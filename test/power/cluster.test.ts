@@ -4,12 +4,13 @@
 
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
-import { messageOf } from "../../src/core/base/errors.ts";
+import { codeOf, messageOf } from "../../src/core/base/errors.ts";
+import { LeaveStep } from "../../src/core/wire/messages.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { drive } from "../../src/verify/bench/drive.ts";
@@ -109,6 +110,71 @@ test.skipIf(!canLosePower)("power loss of servers under load loses no acknowledg
   await using disks = new PowerDisks();
   await using cluster = await startOn(disks, NODES);
   expect(await withClient(cluster.nodes, (client) => loseUnderLoad(disks, cluster, client))).toEqual([]);
+});
+
+/** The number of chunk files in a data directory, whether they are flushed or not. */
+function chunksIn(dataDir: string): number {
+  return readdirSync(join(dataDir, "chunks"), { recursive: true, encoding: "utf8" }).filter((name) => /^..\//.test(name)).length;
+}
+
+/**
+ * Rebuilds one of two copies, with two outages on the way and one at the end. The other old disk never returns from that one, so
+ * no repair can hide a loss. It is replaced, too, because a read may have to settle its file with a write quorum.
+ * @returns what was wrong afterwards
+ */
+async function lostInRebuild(disks: PowerDisks): Promise<readonly string[]> {
+  const files = Array.from({ length: 80 }, (_, n) => ({ path: `/${n}`, bytes: bytesOf(n % 4 === 0 ? 100 : 400_000, n + 1) }));
+  const [superDataDir, ...dataDirs] = [SUPERNODE, ...NODES].map((disk) => join(disks.add(disk), "data"));
+  await using cluster = await startCluster({ nodes: 2, quorum: "n=2,w=2,r=1", dataDirs, superDataDir });
+  await using cleanup = new AsyncDisposableStack();
+  const client = await connect({ addresses: [cluster.address], cacheDir: null, runtime });
+  cleanup.defer(() => client.close());
+  const cutPower = async (struck: readonly string[], seed: number | null): Promise<void> => {
+    await Promise.all(struck.map((disk) => serverOn(cluster, disk).stop("SIGKILL")));
+    for (const disk of struck) disks.losePower(disk, seed);
+  };
+  const replace = async (node: number, ...flags: readonly string[]): Promise<void> => {
+    await cluster.waitFor(({ nodes }) => nodes.every(({ id, state }) => state === (id === `dn-${node}` ? "down" : "up")));
+    await cluster.addNode(...flags).start();
+    await client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: false });
+  };
+  const interrupt = async (struck: readonly string[], seed: number | null): Promise<void> => {
+    const before = chunksIn(dataDirs[2]);
+    await until(() => chunksIn(dataDirs[2]) >= before + 3, "the rebuild goes on");
+    await cutPower(struck, seed);
+    expect(chunksIn(dataDirs[2])).toBeLessThan(chunksIn(dataDirs[1]));
+    await Promise.all(struck.map((disk) => serverOn(cluster, disk).start()));
+  };
+  const rebuilt = () => cluster.waitFor(({ rebalance, nodes }) => rebalance === null && nodes.length === 2);
+
+  for (const { path, bytes } of files) await client.put(path, bytes);
+  await cutPower(["dn1"], null);
+  await replace(1, "--rebalance-rate", "8MiB"); // slow enough for the outages to fall into the rebuild
+  await interrupt(["dn3"], 1);
+  await interrupt([SUPERNODE, "dn2", "dn3"], null);
+  await rebuilt();
+  await cutPower(["dn2", "dn3"], null);
+  await cluster.node(2).start();
+  await replace(2);
+  await rebuilt();
+  const faults = files.map(({ path, bytes }) =>
+    client.read(path).then(
+      (read) => (Buffer.from(read.bytes).equals(bytes) ? [] : [`${path} has other bytes`]),
+      (error) => [`${path}: ${codeOf(error)}: ${messageOf(error)}`],
+    ),
+  );
+  return (await Promise.all(faults)).flat();
+}
+
+test.skipIf(!canLosePower || !LONG)("a disk that loses power during its rebuild has every file afterwards", async () => {
+  await using disks = new PowerDisks();
+  expect(await lostInRebuild(disks)).toEqual([]);
+});
+
+test.skipIf(!canLosePower || !LONG)("the test of a rebuild fails when flushes of the new chunks do nothing", async () => {
+  await using disks = new PowerDisks();
+  disks.flushes(/dn3.*chunks\/.*-0/, "lies");
+  expect(await lostInRebuild(disks)).toContainEqual(expect.stringContaining("CORRUPT"));
 });
 
 const CODE = { k: 2, m: 1 };
