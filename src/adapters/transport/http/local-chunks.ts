@@ -28,6 +28,8 @@ export class LocalChunkConnections extends HttpConnections {
   readonly #findFiles: FindLocalFiles;
   /** Whether the DataNode has accepted the last chunk. If not, its disk may be full, so nothing is written there unasked. */
   #isAccepting = false;
+  /** Resolves when the first chunk has been answered, or has failed. */
+  #firstPut: Promise<unknown> | undefined;
 
   constructor(findFiles: FindLocalFiles) {
     super();
@@ -40,10 +42,25 @@ export class LocalChunkConnections extends HttpConnections {
     const files = chunk === undefined || isShardName(chunk) ? undefined : this.#findFiles(link.http);
     if (chunk === undefined || files === undefined) return await send(request);
     if (request.body === undefined) return await get(files, chunk, request, send, allocate, signal);
+    // Other chunks wait for the first one. Through the socket, they would be written out of order, which costs readers seeks.
+    if (!this.#isAccepting && this.#firstPut !== undefined) await unlessAborted(this.#firstPut, signal);
+    const reply = this.#put(files, chunk, request, request.body, send, signal);
+    this.#firstPut ??= Promise.allSettled([reply]);
+    return await reply;
+  }
+
+  async #put(
+    files: LocalChunkFiles,
+    chunk: ChunkId,
+    request: HttpRequest,
+    bytes: Uint8Array,
+    send: Send,
+    signal: AbortSignal,
+  ): Promise<HttpReply> {
     try {
       // The DataNode stores chunks of zeros as sparse files.
-      const mayStage = this.#isAccepting && request.body.length >= LOCAL_BYTES_MIN && !hasZerosIndex(chunk);
-      const staged = mayStage ? await putStaged(files, chunk, request, request.body, send, signal) : undefined;
+      const mayStage = this.#isAccepting && bytes.length >= LOCAL_BYTES_MIN && !hasZerosIndex(chunk);
+      const staged = mayStage ? await putStaged(files, chunk, request, bytes, send, signal) : undefined;
       if (staged?.status === 200) return staged;
       if (mayStage) this.#isAccepting = false;
       const reply = await send(request);

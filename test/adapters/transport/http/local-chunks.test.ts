@@ -63,7 +63,7 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   await put(0);
   const staging = stagingDirectory(directory, DISK);
   return {
-    ...{ directory, staging, seen, put, client, http: server.address },
+    ...{ directory, staging, seen, put, client, find, http: server.address },
     isWhole: async (index: number) => BYTES.equals(await client.getChunk(server.address, idOf(index))),
     emptied: () => until(() => readdirSync(staging).length === 0),
     [Symbol.dispose]: () => {
@@ -82,6 +82,20 @@ test("after the first receipt, bytes go through files in both directions, also f
   expect(BYTES.subarray(1, 299_001).equals(range)).toBe(true);
   expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true, true] });
   expect(readdirSync(node.staging)).toEqual([]);
+});
+
+test("chunks that are sent together with the first one wait for its receipt, and are staged only if it comes", async () => {
+  using node = await started();
+  const routesOf = async (indexes: number[]): Promise<string[]> => {
+    const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(node.find));
+    node.seen.puts.length = 0;
+    await Promise.allSettled(indexes.map((index) => client.putChunk(node.http, idOf(index), "/a", BYTES, SUM)));
+    client.close();
+    return node.seen.puts;
+  };
+  expect(await routesOf([1, 2, 3])).toEqual(["socket", "file", "file"]);
+  node.seen.refusal = new QdfsError("STORAGE_FULL", "refused");
+  expect(await routesOf([4, 5, 6])).toEqual(["socket", "socket", "socket"]);
 });
 
 test("a chunk in the page cache is left to be read later, but only with the DataNode's permission", async () => {
