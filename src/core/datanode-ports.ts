@@ -210,6 +210,11 @@ export interface DiskState {
 }
 
 export interface NodeStore {
+  /**
+   * A hint that `register` will be called, or `current` if `withContent` is true. Resolves when that call will probably not wait
+   * for the disk. Returns undefined if there is nothing to wait for. Never fails.
+   */
+  prefetch?(path: Path, withContent: boolean): Promise<void> | undefined;
   /** The committed accepted value of a file; undefined: the file is absent. */
   register(path: Path): StoredRegister | undefined;
   /** Like `register`, with the inline bytes of the current version (null: none), in one look-up. */

@@ -8,6 +8,7 @@ import { checkedTraceparent } from "../core/base/trace-context.ts";
 import { chunkPartitionOf } from "../core/cluster/map/map.ts";
 import { isBehind } from "../core/cluster/map/stale.ts";
 import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
+import type { NodeStore } from "../core/datanode-ports.ts";
 import { CEILING_STEP, OPERATION_BUDGET_MS } from "../core/limits.ts";
 import type { Caller, Clock, Runtime, Step, Tracer } from "../core/ports.ts";
 import type { BallotCounter } from "../core/register/counter.ts";
@@ -59,6 +60,7 @@ export interface DispatcherParts {
   readonly clusterTime: ClusterTime;
   readonly maps: AdoptedMap;
   readonly counter: BallotCounter;
+  readonly store: Pick<NodeStore, "prefetch">;
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
@@ -101,6 +103,8 @@ export class Dispatcher {
   readonly operations: OperationMeter;
   readonly #leaps: StampLeaps;
   readonly #handlers: Handlers;
+  /** Each of these functions answers a read that waits for its prefetch. The store bounds their number. */
+  readonly #waitingReads = new Set<() => void>();
   #stopping = false;
 
   constructor(parts: DispatcherParts) {
@@ -113,6 +117,7 @@ export class Dispatcher {
   /** Accepts no more operations. Requests to this node's replica are still answered. */
   stop(): void {
     this.#stopping = true;
+    for (const proceed of this.#waitingReads) proceed(); // before the store is closed
   }
 
   /**
@@ -138,7 +143,26 @@ export class Dispatcher {
     const problem = validateBallot(request, caller);
     if (problem !== undefined) answer(failureAnswer(problem));
     else if (request.mutate) this.#answer({ ...request, mutate: authored(request.mutate, caller) }, answer, caller, true);
-    else this.#answer(request, answer, caller, true);
+    else this.#answerAfterPrefetch(request, answer, caller);
+  }
+
+  /**
+   * Lets a read wait for the disk without blocking other requests. The wait must come before the checks of the map (P5), so that
+   * the protocol cannot tell it from a delay in the network.
+   */
+  #answerAfterPrefetch(request: Request, answer: Reply, caller: Caller): void {
+    const { store, onFatal } = this.#parts;
+    const { read } = request;
+    const loading = read && !this.#stopping && store.prefetch?.(read.path, read.want === Want.CONTENT && read.version === 0);
+    if (!loading) {
+      this.#answer(request, answer, caller, true);
+      return;
+    }
+    const proceed = (): void => {
+      if (this.#waitingReads.delete(proceed)) this.#answer(request, answer, caller, true);
+    };
+    this.#waitingReads.add(proceed);
+    loading.then(proceed).catch(onFatal);
   }
 
   #answer(request: Request, answer: Reply, caller: Caller, mayWait: boolean): void {

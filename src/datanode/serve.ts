@@ -118,7 +118,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       runtime.log.warn(
         `node.db and its write-ahead log were copied at different times, so changes from the last minute before the copy may be missing. The log is not used, and was moved to ${setAsideLog}`,
       );
-    const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key });
+    const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key, log: runtime.log });
     undo.push(() => store.close());
     const incarnations = beginIncarnation(store, runtime.random.hex(INCARNATION_DIGITS));
     const files = DiskChunkFiles.open(dataDir.path, key, dataDir.identity.diskId, () => store.flushMs);

@@ -62,6 +62,13 @@ export class DiskFaults {
         disk.slowness = 1;
       };
     },
+    "cold-disk": ({ choices: [whom, how] }) => {
+      const { disk } = this.#processes.dataHost(whom);
+      disk.prefetchMsMax = 10 + 500 * how;
+      return () => {
+        disk.prefetchMsMax = 0;
+      };
+    },
     "full-disk": ({ choices: [whom, how] }) => {
       const { disk } = this.#processes.dataHost(whom);
       const { store, files } = disk;

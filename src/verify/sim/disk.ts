@@ -35,6 +35,8 @@ export class Disk {
   servedAs: number | undefined = 0;
   /** Every flush takes this many times longer. */
   slowness = 1;
+  /** Half of the reads wait for up to this long before they are executed. */
+  prefetchMsMax = 0;
   #epoch = 0;
   readonly #options: DiskOptions;
   #copies = 0;
@@ -81,8 +83,13 @@ export class Disk {
 }
 
 /** The store as one process sees it. After its death, nothing it does has an effect. */
-export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
+export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
+  const { store } = disk;
   return {
+    prefetch: () => {
+      if (disk.prefetchMsMax === 0 || proc.random.unit() < 0.5) return undefined;
+      return new Promise((resolve) => proc.timers.after(proc.random.unit() * disk.prefetchMsMax, resolve));
+    },
     register: (path) => store.register(path),
     current: (path) => store.current(path),
     content: (path, operationId) => store.content(path, operationId),

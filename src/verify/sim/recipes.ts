@@ -20,6 +20,7 @@ const FAULT_KINDS = [
   "slow-link",
   "lossy-link",
   "slow-disk",
+  "cold-disk",
   "full-disk",
   "bit-flip",
   "wipe",
@@ -710,6 +711,16 @@ export const RECIPES: readonly Recipe[] = [
     quorum: { n: 3, w: 2, r: 2 },
     autoPurge: true,
     checksWindow: true,
+  },
+  {
+    ...BASE,
+    name: "cold-reads",
+    summary: "reads wait for disks while other requests overtake them, with crashes and changes of the members and the quorum",
+    weights: { "cold-disk": 12, quorum: 3, join: 2, drain: 2, crash: 1, "death-at-await": 1, freeze: 1, isolate: 1 },
+    faults: [5, 14],
+    pacesMs: [15, 40, 100],
+    filesMax: 3,
+    spare: [0, 2],
   },
 ];
 

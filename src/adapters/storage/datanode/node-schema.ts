@@ -112,6 +112,7 @@ export function nodeStatements(database: Database) {
     row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
     rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
     firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),
+    rootPage: database.prepare<[number]>("SELECT rootpage FROM sqlite_schema WHERE name = ?"),
     lastSequence: database.prepare<[number | null]>("SELECT max(sequence) FROM accepted"),
     chunksAfter: database.prepare<[string, string, number, string]>(
       "SELECT chunk, owner, size, checksum FROM chunks WHERE (chunk, owner) > (?, ?) ORDER BY chunk, owner LIMIT ?",

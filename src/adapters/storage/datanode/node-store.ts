@@ -18,13 +18,16 @@ import type {
   StripeRow,
 } from "../../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
+import type { Log } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
 import { LOW_DISK } from "../sqlite/copy-guard.ts";
+import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
 import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
@@ -57,6 +60,7 @@ export interface NodeStoreOptions {
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key?: SealingKey | undefined;
   readonly nowMs?: DatabaseOptions["nowMs"];
+  readonly log?: Log;
 }
 
 /** Up to this many accepts, a commit to a fast disk is flushed on this thread. Another thread would cost more than the flush. */
@@ -91,6 +95,7 @@ export class SqliteNodeStore implements NodeStore {
   /** The tables above, bundled for NodeCommit. */
   readonly #tables: NodeTables;
   readonly #cache = new RegisterCache();
+  readonly #prefetcher: PagePrefetcher;
   #totals: Totals;
   readonly #marks: ChosenMarks;
   readonly #changes: LoggedChanges;
@@ -107,11 +112,12 @@ export class SqliteNodeStore implements NodeStore {
    * Opens or creates the database of the disk `diskId`.
    * @throws QdfsError DATA_DIR_UNUSABLE (also if it belongs to another disk), DATA_DIR_LOCKED, STORAGE_FULL
    */
-  static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key, nowMs }: NodeStoreOptions = {}): SqliteNodeStore {
+  static open(path: string, diskId: string, options: NodeStoreOptions = {}): SqliteNodeStore {
+    const { key, nowMs } = options;
     removeUnfinishedRewrite(path);
     const database = Database.open(path, { ...DATABASE_OPTIONS, key, nowMs });
     try {
-      const store = database.reading(() => new SqliteNodeStore(database, diskId, youngMax));
+      const store = database.reading(() => new SqliteNodeStore(database, diskId, options));
       database.settleLog(); // before anyone relies on what is read
       return store;
     } catch (error) {
@@ -125,8 +131,11 @@ export class SqliteNodeStore implements NodeStore {
     return rewriteDatabase(path, { ...DATABASE_OPTIONS, key }, dryRun);
   }
 
-  private constructor(database: Database, diskId: string, youngMax: number) {
+  private constructor(database: Database, diskId: string, { youngMax = YOUNG_ROWS_MAX, key, nowMs, log }: NodeStoreOptions) {
     this.#database = database;
+    this.#prefetcher = new PagePrefetcher({ open: () => database.pageFile(), pageBytes: database.pageBytes, nowMs, log });
+    // The prefetcher cannot parse encrypted pages, and needs system calls of Linux.
+    if (key !== undefined || process.platform !== "linux") this.#prefetcher.stop();
     this.#diskId = diskId;
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
@@ -162,6 +171,26 @@ export class SqliteNodeStore implements NodeStore {
     });
   }
 
+  prefetch(path: Path, withContent: boolean): Promise<void> | undefined {
+    if (!this.#prefetcher.isActive) return undefined;
+    const known = this.#cache.get(path);
+    const isCached = known === null || (known !== undefined && (!withContent || hasContent(known)));
+    return isCached ? undefined : this.#prefetcher.prefetch(this.#walk(path, known?.sequence, withContent));
+  }
+
+  /** The pages that `register` or `current` reads. The roots are looked up each time, because a VACUUM moves them. */
+  *#walk(path: Path, knownSequence: number | undefined, withContent: boolean): Walk {
+    const rootOf = (table: string): number => this.#sql.rootPage.row(table)?.[0] ?? 1;
+    if (knownSequence === undefined && this.#index.needsTable(path)) yield* walkToKey(rootOf("paths"), path);
+    const sequence = knownSequence ?? this.#index.newest(path);
+    if (sequence !== undefined) yield* walkToRow(rootOf("accepted"), sequence, withContent);
+  }
+
+  /** Runs a read of the kind that `prefetch` can prepare. */
+  #lookUp<T>(read: () => T): T {
+    return this.#prefetcher.timed(() => this.#database.reading(read));
+  }
+
   register(path: Path): StoredRegister | undefined {
     return this.#newest(path);
   }
@@ -171,7 +200,7 @@ export class SqliteNodeStore implements NodeStore {
     if (this.#committing?.before.has(path)) return this.#committing.before.get(path);
     const known = this.#cache.get(path);
     if (known !== undefined) return known ?? undefined;
-    return this.#database.reading(() => {
+    return this.#lookUp(() => {
       const row = this.#newestRow(path);
       return this.#cache.keep(path, row === undefined ? null : this.#decoded(row)) ?? undefined;
     });
@@ -182,7 +211,7 @@ export class SqliteNodeStore implements NodeStore {
     const known = this.#cache.get(path);
     if (known === null) return undefined;
     if (known !== undefined && hasContent(known)) return known;
-    return this.#database.reading(() => {
+    return this.#lookUp(() => {
       const sequence = known?.sequence ?? this.#index.newest(path);
       if (sequence === undefined) {
         this.#cache.keep(path, null);
@@ -506,6 +535,7 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   close(): void {
+    this.#prefetcher.stop();
     try {
       this.#deleteTrimmed();
       if (this.#marks.unsaved) this.#saveMarks();

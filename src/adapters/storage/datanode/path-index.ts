@@ -162,6 +162,11 @@ export class PathIndex {
     return highestSequence(this.#tableRows(path));
   }
 
+  /** Whether `newest` has to read the table. */
+  needsTable(path: Path): boolean {
+    return !this.#young.now.has(path) && this.#inTable.mayHold(path);
+  }
+
   /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
   pathsAfter(after: string, limit: number): readonly Path[] {
     const old = this.#sql.pathsAfter.rows(after, limit).map(([path]) => path);

@@ -23,6 +23,7 @@ import type { SealingKey } from "../files/sealing-key.ts";
 import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
+import { type PageFile, pageFileOf } from "./page-prefetcher.ts";
 
 /** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
 export const WAL_CHECKPOINT_BYTES = 32 * MIB;
@@ -379,6 +380,11 @@ export class Database {
   #openFile(): number {
     this.#file ??= this.copyGuard.openOwn("");
     return this.#file;
+  }
+
+  /** Direct access to the pages of the file, until the database is closed. @throws as pageFileOf */
+  pageFile(): PageFile {
+    return pageFileOf(this.#openFile());
   }
 
   /** Runs a read and translates the driver's errors. */
