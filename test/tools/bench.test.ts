@@ -5,9 +5,11 @@ import { QdfsError } from "../../src/core/base/errors.ts";
 import { DiskModel, HARD_DISK, STATE_BYTES } from "../../src/tools/bench/disks/model.ts";
 import { longestGapMs } from "../../src/tools/bench/faults.ts";
 import { Figures } from "../../src/tools/bench/figures.ts";
+import { headlinesOf, requireLongRounds, scheduleOf } from "../../src/tools/bench/headlines.ts";
 import { applyLoad, putAndGet, valuesOf } from "../../src/tools/bench/load.ts";
 import { WORKLOADS } from "../../src/tools/bench/mounts.ts";
-import { headlinesOf, PERFORMANCE_PAGE, partName } from "../../src/tools/bench/page.ts";
+import { PERFORMANCE_PAGE } from "../../src/tools/bench/page.ts";
+import { partName } from "../../src/tools/bench/section.ts";
 import { takeOverBlocks } from "../../src/tools/bench/sections/failover.ts";
 import { SECTIONS } from "../../src/tools/bench/sections/index.ts";
 import { mountBlocks } from "../../src/tools/bench/sections/mounts.ts";
@@ -34,27 +36,52 @@ test("a table has the medians of the rounds, and a dash for what was not measure
 
 test("the ratio is above 1 if qdfs has the higher rate or the shorter time", () => {
   const figures = figuresOf({ row: [4, 2] });
-  expect(figures.comparison("rates", { cost: figuresOf({ row: [7, 8] }) })).toContain("| row | 4 | 2 | 2.00 | 7; 8 |");
   expect(figures.comparison("times")).toContain("| row | 4 | 2 | 0.50 |");
+  figures.cost("CPU").note("row", "qdfs", 7);
+  expect(figures.comparison("rates")).toContain("| row | 4 | 2 | 2.00 | 7; – |");
 });
 
-test("the README gets its fixed rows, and the row in which qdfs is furthest behind", () => {
-  const headlines = (ours: number) => {
-    const parts = {
-      container: figuresOf({ "put 4 KiB, 32 at a time": [3000, 1000], other: [ours + 1, 10] }).comparison("rates"),
-      hdd: figuresOf({ faster: [2, 1] }).comparison("rates"),
-      cluster: figuresOf({ worst: [ours, 10] }).comparison("rates"),
-      jobs: figuresOf({ "no speed": [1, 0.11] }).table(),
-    };
-    const page = Object.entries(parts).reduce(
-      (text, [name, lines]) => withPart(text, partName(name), lines),
-      read(PERFORMANCE_PAGE),
-    );
-    return headlinesOf(page).slice(2);
-  };
-  const fixed = "| one server: put 4 KiB, 32 at a time | 3,000 | 1,000 | 3.00 |";
-  expect(headlines(5)).toEqual([fixed, "| three machines: worst | 5 | 10 | 0.50 |"]);
-  expect(headlines(10)).toEqual([fixed]);
+const HEADLINE = "put 4 KiB, 32 at a time";
+
+/** The performance page after a run in which each round has given the rates of qdfs and MinIO. */
+function pageAfter(rounds: readonly (readonly [number, number])[], seconds: number): string {
+  const figures = new Figures();
+  for (const row of [HEADLINE, "another row"]) {
+    for (const [ours, theirs] of rounds) {
+      figures.note(row, "qdfs", ours, seconds);
+      figures.note(row, "MinIO", theirs, seconds);
+    }
+  }
+  return withPart(read(PERFORMANCE_PAGE), partName("container"), figures.comparison("rates"));
+}
+
+const FIVE_ROUNDS = [
+  [123, 100],
+  [160, 200],
+  [75, 50],
+  [110, 100],
+  [140, 100],
+] as const;
+const quotedFrom = (page: string) => headlinesOf(page).filter((line) => line.startsWith("| one server: "));
+
+test("the README shows a ratio with one decimal, and its range over the rounds", () => {
+  const page = pageAfter(FIVE_ROUNDS, 3);
+  requireLongRounds(page, "container");
+  expect(quotedFrom(page)).toEqual([`| one server: ${HEADLINE} | 123 | 100 | 1.2 (0.8–1.5) |`]);
+});
+
+test("a row of the README is refused with fewer than five rounds, or with rounds of less than three seconds", () => {
+  for (const page of [pageAfter(FIVE_ROUNDS.slice(1), 3), pageAfter(FIVE_ROUNDS, 2.9)]) {
+    expect(() => requireLongRounds(page, "container")).toThrow(HEADLINE);
+    expect(quotedFrom(page)).toEqual([]);
+  }
+});
+
+test("flags can lengthen the rows of the README, but shorten only the others", () => {
+  const schedule = (rounds: number, seconds: number) => scheduleOf("container", { rounds, seconds, quick: false });
+  expect(schedule(1, 0.5)(HEADLINE)).toEqual({ rounds: 5, seconds: 3 });
+  expect(schedule(7, 4)(HEADLINE)).toEqual({ rounds: 7, seconds: 4 });
+  expect(schedule(1, 0.5)("another row")).toEqual({ rounds: 1, seconds: 0.5 });
 });
 
 test("each section has a part of the manual, which names its command", () => {

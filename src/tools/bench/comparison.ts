@@ -2,6 +2,7 @@
 import { KIB } from "../../core/limits.ts";
 import type { Block } from "../markdown.ts";
 import { Figures, inTurns } from "./figures.ts";
+import type { Schedule } from "./headlines.ts";
 import { applyLoad, type Load, titleOf, unitsOf } from "./load.ts";
 import { flushFileSystem, processorMs } from "./machine.ts";
 import { say } from "./section.ts";
@@ -13,45 +14,43 @@ export interface Side extends Cluster {
   sentBytes?(): number;
 }
 
-type Settings = Readonly<Record<"rounds" | "seconds", number>>;
-
 export class Comparison {
   readonly #dataDir: string;
-  readonly #settings: Settings;
+  readonly #schedule: Schedule;
   readonly #rates = new Figures();
-  readonly #costs: Record<string, Figures> = {};
 
-  constructor(dataDir: string, settings: Settings) {
+  constructor(dataDir: string, schedule: Schedule) {
     this.#dataDir = dataDir;
-    this.#settings = settings;
+    this.#schedule = schedule;
   }
 
   /** Warms both stores up, and then measures all rounds. `condition` begins the titles of the rows. */
   async measure(sides: readonly Side[], loads: readonly Load[], condition = ""): Promise<void> {
-    const { rounds, seconds } = this.#settings;
+    const rows = loads.map((load) => ({ load, ...this.#schedule(condition + titleOf(load)) }));
     say(`${condition}warming up`);
-    for (const load of loads) for (const { client } of sides) await applyLoad(client, load, 500 * seconds);
+    for (const { load, seconds } of rows) for (const { client } of sides) await applyLoad(client, load, 500 * seconds);
+    const rounds = Math.max(...rows.map((row) => row.rounds));
     for (let round = 0; round < rounds; round++) {
       say(`${condition}round ${round + 1} of ${rounds}`);
-      for (const load of loads)
+      for (const { load } of rows.filter((row) => round < row.rounds))
         for (const side of inTurns(sides, round)) await this.#apply(side, load, condition + titleOf(load));
     }
   }
 
   table(): Block {
-    return this.#rates.comparison("rates", this.#costs);
+    return this.#rates.comparison("rates");
   }
 
   async #apply(side: Side, load: Load, row: string): Promise<void> {
     await flushFileSystem(this.#dataDir);
+    const { seconds } = this.#schedule(row);
     const pids = side.pids();
     const before = { serversMs: processorMs(pids), sentBytes: side.sentBytes?.() ?? 0, client: process.cpuUsage() };
-    const { count, perSec } = await applyLoad(side.client, load, 1000 * this.#settings.seconds);
+    const { count, perSec } = await applyLoad(side.client, load, 1000 * seconds);
     const { user, system } = process.cpuUsage(before.client);
-    this.#rates.note(row, side.name, unitsOf(load, perSec));
+    this.#rates.note(row, side.name, unitsOf(load, perSec), seconds);
     const noteCost = (title: string, total: number): void => {
-      this.#costs[title] ??= new Figures();
-      this.#costs[title].note(row, side.name, Math.max(0, Math.round(total / unitsOf(load, count))));
+      this.#rates.cost(title).note(row, side.name, Math.max(0, Math.round(total / unitsOf(load, count))));
     };
     noteCost("servers' CPU time, µs", 1000 * (processorMs(pids) - before.serversMs));
     noteCost("client's CPU time, µs", user + system);

@@ -48,6 +48,12 @@ export class Daemon implements StorageNode {
     this.#child = this.#spawn();
   }
 
+  /** Ends the server in an orderly way. `restart` starts it again. */
+  async shutDown(): Promise<void> {
+    this.signal("SIGTERM");
+    await this.#child.exited;
+  }
+
   /** Ends the server and the processes that it has started, as a crash of their machine would. */
   killWithDescendants(): void {
     for (const pid of this.#child.running ? withDescendants(this.pid) : []) {

@@ -23,11 +23,32 @@ export function inTurns<Item>(items: readonly Item[], round: number): readonly I
 /** The first columns of a table that compares speeds. The README takes its rows from such tables. */
 export const COMPARED = ["qdfs", "MinIO", "speed ratio"] as const;
 
-export class Figures {
-  readonly #seen: { readonly row: string; readonly column: string; readonly value: number }[] = [];
+export type Rounds = Readonly<Record<"rounds" | "seconds", number>>;
 
-  note(row: string, column: string, value: number): void {
-    this.#seen.push({ row, column, value });
+/** A ratio is shown with its range if it comes from at least these rounds. The README quotes no other ratios. */
+export const LONG_ROUNDS: Rounds = { rounds: 5, seconds: 3 };
+
+interface Sample {
+  readonly row: string;
+  readonly column: string;
+  readonly value: number;
+  readonly seconds: number;
+}
+
+export class Figures {
+  readonly #seen: Sample[] = [];
+  readonly #costs = new Map<string, Figures>();
+
+  /** `seconds` is how long the round lasted. */
+  note(row: string, column: string, value: number, seconds = 0): void {
+    this.#seen.push({ row, column, value, seconds });
+  }
+
+  /** The figures of a further column of the comparison. */
+  cost(title: string): Figures {
+    const figures = this.#costs.get(title) ?? new Figures();
+    this.#costs.set(title, figures);
+    return figures;
   }
 
   /** Rows and columns appear in the order in which they were first noted. */
@@ -37,20 +58,27 @@ export class Figures {
     return markdownTable(["", ...columns], rows);
   }
 
-  /** Shows qdfs beside MinIO. A ratio above 1 means that qdfs is faster. Each of the `costs` adds a column. */
-  comparison(kind: "rates" | "times", costs: Readonly<Record<string, Figures>> = {}): Block {
-    const rows = this.#all("row").map((row) => {
-      const [ours, theirs] = this.#pair(row);
-      const more = Object.values(costs).map((figures) => figures.#pair(row).map(formatFigure).join("; "));
-      return [
-        row,
-        formatFigure(ours),
-        formatFigure(theirs),
-        (kind === "rates" ? ours / theirs : theirs / ours).toFixed(2),
-        ...more,
-      ];
-    });
-    return markdownTable(["", ...COMPARED, ...Object.keys(costs).map((title) => `${title}: qdfs; MinIO`)], rows);
+  /** Shows qdfs beside MinIO. A ratio above 1 means that qdfs is faster. */
+  comparison(kind: "rates" | "times"): Block {
+    const rows = this.#all("row").map((row) => [
+      row,
+      ...this.#pair(row).map(formatFigure),
+      this.#formatRatio(row, kind),
+      ...[...this.#costs.values()].map((figures) => figures.#pair(row).map(formatFigure).join("; ")),
+    ]);
+    return markdownTable(["", ...COMPARED, ...[...this.#costs.keys()].map((title) => `${title}: qdfs; MinIO`)], rows);
+  }
+
+  /** The ratio of the medians. Its range goes from the worst round to the best. */
+  #formatRatio(row: string, kind: "rates" | "times"): string {
+    const ratioOf = (ours: number, theirs = Number.NaN): number => (kind === "rates" ? ours / theirs : theirs / ours);
+    const isLong = (samples: readonly Sample[]): boolean =>
+      samples.length >= LONG_ROUNDS.rounds && samples.every(({ seconds }) => seconds >= LONG_ROUNDS.seconds);
+    const [ours, theirs] = [this.#samples(row, COMPARED[0]), this.#samples(row, COMPARED[1])];
+    const ratio = ratioOf(...this.#pair(row));
+    if (!isLong(ours) || !isLong(theirs)) return ratio.toFixed(2);
+    const ratios = ours.map(({ value }, round) => ratioOf(value, theirs[round]?.value));
+    return `${ratio.toFixed(1)} (${Math.min(...ratios).toFixed(1)}–${Math.max(...ratios).toFixed(1)})`;
   }
 
   #all(field: "row" | "column"): readonly string[] {
@@ -62,6 +90,10 @@ export class Figures {
   }
 
   #median(row: string, column: string): number {
-    return median(this.#seen.filter((one) => one.row === row && one.column === column).map(({ value }) => value));
+    return median(this.#samples(row, column).map(({ value }) => value));
+  }
+
+  #samples(row: string, column: string): readonly Sample[] {
+    return this.#seen.filter((one) => one.row === row && one.column === column);
   }
 }

@@ -20,7 +20,7 @@ import { type Client, eventually } from "./store.ts";
 const RUNTIME = benchRuntime();
 /** Gets read as many objects in turn as fit within both limits. */
 const READ = { objects: 200, bytes: 64 * MIB };
-const FILL_IN_FLIGHT = 8;
+const FILL_IN_FLIGHT = { small: 8, large: 2 };
 
 export interface Load {
   readonly kind: "put" | "get";
@@ -63,8 +63,19 @@ export function keyOf({ directory }: Objects, index: number): string {
   return pathOf(directory, index, SINGLES.get);
 }
 
-function objectsToRead(sizeBytes: number): Objects {
+export function objectsToRead(sizeBytes: number): Objects {
   return { directory: `read-${sizeBytes}`, files: Math.min(READ.objects, Math.ceil(READ.bytes / sizeBytes)) };
+}
+
+export async function putObjects(client: Client, objects: Objects, sizeBytes: number): Promise<void> {
+  await forEachConcurrently(Array(objects.files).keys(), FILL_IN_FLIGHT[sizeBytes > MIB ? "large" : "small"], async (index) => {
+    // SeaweedFS refuses some puts while it makes its first volumes.
+    const put = () => client.put(keyOf(objects, index), valuesOf(sizeBytes).next());
+    await put().catch((error: unknown) => {
+      say(`a put is repeated: ${messageOf(error)}`);
+      return eventually(put);
+    });
+  });
 }
 
 /** Writes the objects that the gets of these loads will read, and resolves with their bytes. */
@@ -72,14 +83,7 @@ export async function prepare(client: Client, loads: readonly Load[]): Promise<n
   let totalBytes = 0;
   for (const sizeBytes of new Set(loads.map((load) => load.sizeBytes))) {
     const objects = objectsToRead(sizeBytes);
-    await forEachConcurrently(Array(objects.files).keys(), FILL_IN_FLIGHT, async (index) => {
-      // SeaweedFS refuses some puts while it makes its first volumes.
-      const put = () => client.put(keyOf(objects, index), valuesOf(sizeBytes).next());
-      await put().catch((error: unknown) => {
-        say(`a put is repeated: ${messageOf(error)}`);
-        return eventually(put);
-      });
-    });
+    await putObjects(client, objects, sizeBytes);
     totalBytes += objects.files * sizeBytes;
   }
   return totalBytes;

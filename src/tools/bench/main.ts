@@ -4,6 +4,7 @@ import { Exit, messageOf } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../verify/chaos/processes/own-namespaces.ts";
 import { joinBlocks } from "../markdown.ts";
+import { LONG_ROUNDS } from "./figures.ts";
 import { captionOf, publish } from "./page.ts";
 import { executableOf } from "./programs.ts";
 import { inScratch } from "./scratch.ts";
@@ -23,8 +24,8 @@ const USAGE = `npm run bench -- [--only SECTION,…] [--rounds N] [--seconds S] 
 Measures each section, prints its tables, and writes them into the manual and the README.
 It needs Linux, a quiet machine and 40 GB in build/. Programs that are not on the PATH are installed with micromamba.
   --only SECTION,…  measure only these sections, and leave the other tables as they are
-  --rounds N        the number of rounds, whose medians the tables show
-  --seconds S       the duration of each load in a round
+  --rounds N        the number of rounds, whose medians the tables show; the README's rows get at least ${LONG_ROUNDS.rounds}
+  --seconds S       the duration of each load in a round; the README's rows get at least ${LONG_ROUNDS.seconds}
   --objects N       the number of objects or files
   --mib N           the MiB of data on the disk that is rebuilt, or in the file that is transferred
   --print           only print the tables

@@ -14,6 +14,8 @@ const CREDENTIALS = { accessKeyId: ACCESS.accessKey, secretAccessKey: ACCESS.sec
 export const ROOT_KEY = { MINIO_ROOT_USER: ACCESS.accessKey, MINIO_ROOT_PASSWORD: ACCESS.secretKey } as const;
 /** The keys of all objects begin with this. */
 export const PREFIX = "load/";
+/** The object that `openS3` stores. */
+export const FIRST_KEY = "first";
 const PARTS_IN_FLIGHT = 10;
 const REQUEST_MS = 60_000;
 
@@ -26,11 +28,11 @@ export interface S3Client extends Required<Client> {
   listPage(query: Readonly<Record<string, string>>): Promise<{ readonly count: number; readonly next: string | undefined }>;
 }
 
-/** The requests go to the addresses in turn. */
-export function s3ClientOf(addresses: readonly string[], bucket: string = BUCKET): S3Client {
-  const endpoints = addresses.map((address) => new URL(`http://${address}`));
+/** The requests go to the addresses in turn. With `caBundle`, they use HTTPS, and trust the certificates in that file. */
+export function s3ClientOf(addresses: readonly string[], bucket: string = BUCKET, caBundle?: string): S3Client {
+  const endpoints = addresses.map((address) => endpointOf(address, caBundle));
   const runtime = realRuntime("quiet");
-  const service = new RemoteService({ ...ACCESS, endpoints, bucket, prefix: PREFIX, runtime, timeoutMs: REQUEST_MS });
+  const service = new RemoteService({ ...ACCESS, endpoints, caBundle, bucket, prefix: PREFIX, runtime, timeoutMs: REQUEST_MS });
   const target = new S3Target(service, { unsignedPayload: true });
   return {
     address: addresses[0] ?? "",
@@ -48,6 +50,10 @@ export function s3ClientOf(addresses: readonly string[], bucket: string = BUCKET
       return { count: Number(/<KeyCount>(\d+)/.exec(text)?.[1]), next: /<NextContinuationToken>([^<]+)/.exec(text)?.[1] };
     },
   };
+}
+
+function endpointOf(address: string, caBundle: string | undefined): URL {
+  return new URL(`${caBundle === undefined ? "http" : "https"}://${address}`);
 }
 
 async function putInParts(service: RemoteService, key: string, content: Uint8Array, partBytes: number): Promise<void> {
@@ -70,10 +76,10 @@ async function putInParts(service: RemoteService, key: string, content: Uint8Arr
 }
 
 /** Resolves when the service at `HOST:PORT` has created the bucket and accepted an object. */
-export async function openS3(address: string): Promise<S3Client> {
-  const client = s3ClientOf([address]);
-  await eventually(() => createBucket(address));
-  await eventually(() => client.put("first", new Uint8Array(1)));
+export async function openS3(address: string, caBundle?: string): Promise<S3Client> {
+  const client = s3ClientOf([address], BUCKET, caBundle);
+  await eventually(() => createBucket(address, caBundle));
+  await eventually(() => client.put(FIRST_KEY, new Uint8Array(1)));
   return client;
 }
 
@@ -83,9 +89,10 @@ export function signedUrl(host: string, method: string, target: string): string 
   return `http://${host}${sign(request, CREDENTIALS).path}`;
 }
 
-async function createBucket(host: string): Promise<void> {
+async function createBucket(host: string, caBundle: string | undefined): Promise<void> {
   const { headers } = sign({ service: "s3", region: ACCESS.region, method: "PUT", host, path: `/${BUCKET}` }, CREDENTIALS);
-  const answer = await fetch(`http://${host}/${BUCKET}`, { method: "PUT", headers });
+  const tls = caBundle === undefined ? {} : { ca: Bun.file(caBundle) };
+  const answer = await fetch(new URL(BUCKET, endpointOf(host, caBundle)), { method: "PUT", headers, tls });
   const text = await answer.text();
   if (answer.ok || text.includes("BucketAlreadyOwnedByYou")) return;
   throw new Error(`${host} did not create a bucket: ${answer.status} ${text.slice(0, 300)}`);

@@ -21,6 +21,9 @@ export interface Section<Used extends Setting = never> {
   measure(scratch: Scratch, settings: Readonly<Record<Used, number>> & { readonly quick: boolean }): Promise<readonly Block[]>;
 }
 
+/** The name of the part of a page that holds a section's tables. */
+export const partName = (section: string): string => `figures of ${section}`;
+
 export function say(text: string): void {
   process.stderr.write(`${String(Math.round(performance.now() / 1000)).padStart(4)} s  ${text}\n`);
 }

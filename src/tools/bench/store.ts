@@ -56,6 +56,13 @@ export interface RestartableStore {
 
 const READY_MS = 60_000;
 const POLL_MS = 100;
+const WAIT_MS = 10 * 60_000;
+
+/** Waits for a server's background work. `what` names that work in the error. */
+export async function waitUntil(what: string, pollMs: number, isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = performance.now() + WAIT_MS; !(await isDone()); await Bun.sleep(pollMs))
+    if (performance.now() > endMs) throw new Error(`timeout while waiting for ${what}`);
+}
 
 /** Repeats an operation until it succeeds, because a server has just been started. */
 export async function eventually<Result>(operation: () => Promise<Result>): Promise<Result> {

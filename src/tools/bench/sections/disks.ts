@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { WAL_AGE_MS_MAX } from "../../../adapters/storage/sqlite/sqlite.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { formatCount, formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
@@ -6,12 +7,25 @@ import { timed } from "../../show.ts";
 import { CHEAP_SSD, type DiskKind, type DiskModel, HARD_DISK } from "../disks/model.ts";
 import { mountDisk } from "../disks/mount.ts";
 import { Figures, inTurns } from "../figures.ts";
-import { applyLoad, type Load, prepare, putAndGet, titleOf, unitsOf, valuesOf } from "../load.ts";
+import { scheduleOf } from "../headlines.ts";
+import {
+  applyLoad,
+  keyOf,
+  type Load,
+  type Objects,
+  objectsToRead,
+  prepare,
+  putAndGet,
+  putObjects,
+  titleOf,
+  unitsOf,
+  valuesOf,
+} from "../load.ts";
 import { evictFromCache, flushFileSystem } from "../machine.ts";
 import { PREFIX } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import { eventually } from "../store.ts";
-import { MINIO } from "../stores/minio.ts";
+import { MINIO, WITHOUT_SCANNER } from "../stores/minio.ts";
 import { type SingleServer, startBoth } from "../stores/single-servers.ts";
 
 const [SMALL_PUT, SMALL_GET] = putAndGet(4 * KIB, 1);
@@ -21,6 +35,12 @@ const PUTS = [...putsOf(4 * KIB, 32), ...putsOf(100 * KIB, 32), ...putsOf(MIB, 1
 const PART_BYTES = 8 * MIB;
 /** The listing has one full page. */
 const LISTED_OBJECTS = 1000;
+const COLD_GET: Load = { kind: "get", sizeBytes: 50 * KIB, inFlight: 4 };
+/** These are six times as many as a DataNode caches. */
+const COLD_OBJECTS = 8000;
+/** Cold gets run this many times as long as other loads, because they spend their first moments on reading indexes. */
+const COLD_STRETCH = 3;
+const CHECKPOINT_MS = WAL_AGE_MS_MAX + 5000;
 
 interface Server extends SingleServer {
   readonly path: string;
@@ -36,49 +56,62 @@ interface Row {
   readonly title: string;
   /** Runs before each measurement, while the disk has no delays. */
   before?(server: Server): Promise<unknown>;
-  run(server: Server): Promise<Outcome>;
+  run(server: Server, durationMs: number): Promise<Outcome>;
 }
 
-export const hdd = sectionOf(HARD_DISK);
-export const ssd = sectionOf(CHEAP_SSD);
+export const hdd = sectionOf("hdd", HARD_DISK);
+export const ssd = sectionOf("ssd", CHEAP_SSD);
 
-function sectionOf(kind: DiskKind): Section<"rounds" | "seconds"> {
+function sectionOf(section: string, kind: DiskKind): Section<"rounds" | "seconds"> {
   return {
     summary: `one server beside MinIO on a modelled ${kind.name}, which needs root`,
     defaults: { rounds: 3, seconds: 1 },
     programs: [MINIO],
-    async measure(scratch, { rounds, seconds, quick }) {
+    async measure(scratch, settings) {
+      const { quick } = settings;
       const pathOf = (name: string): string => join(scratch.data, name);
       const disks = {
         qdfs: await mountDisk(pathOf("qdfs"), scratch.cleanup),
         MinIO: await mountDisk(pathOf("MinIO"), scratch.cleanup),
       };
-      const servers = (await startBoth(scratch)).map((server) => ({
+      const servers = (await startBoth(scratch, [], WITHOUT_SCANNER)).map((server) => ({
         ...server,
         path: pathOf(server.name),
         disk: disks[server.name],
       }));
       const listed = quick ? LISTED_OBJECTS / 10 : LISTED_OBJECTS;
       for (const server of servers) await fill(server, listed);
-      const [rates, flushes, seeks] = [new Figures(), new Figures(), new Figures()];
-      for (const row of [...loadRows(1000 * seconds), ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]) {
-        say(row.title);
-        for (const server of Array.from({ length: rounds }, (_, round) => inTurns(servers, round)).flat()) {
-          const { name, path, disk } = server;
-          await row.before?.(server);
-          await flushFileSystem(path);
-          const before = { flushes: disk.flushes, seeks: disk.seeks };
-          disk.kind = kind;
-          const { rate, requests } = await row.run(server);
-          disk.kind = undefined;
-          rates.note(row.title, name, rate);
-          flushes.note(row.title, name, Math.round((100 * (disk.flushes - before.flushes)) / requests) / 100);
-          seeks.note(row.title, name, Math.round((10 * (disk.seeks - before.seeks)) / requests) / 10);
+      const [rates, schedule] = [new Figures(), scheduleOf(section, settings)];
+      const measureRows = async (rows: readonly Row[]): Promise<void> => {
+        for (const row of rows) {
+          say(row.title);
+          const { rounds, seconds } = schedule(row.title);
+          for (let round = 0; round < rounds; round++)
+            for (const server of inTurns(servers, round)) await measureOnce(server, row, { kind, seconds, rates });
         }
-      }
-      return [rates.comparison("rates", kind.seekMs.read > 0 ? { flushes, seeks } : { flushes })];
+      };
+      await measureRows([...LOAD_ROWS, ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]);
+      if (kind.seekMs.read > 0) await measureRows(coldRows(await fillCold(servers, quick)));
+      return [rates.comparison("rates")];
     },
   };
+}
+
+async function measureOnce(
+  server: Server,
+  row: Row,
+  { kind, seconds, rates }: Readonly<{ kind: DiskKind; seconds: number; rates: Figures }>,
+): Promise<void> {
+  const { name, path, disk } = server;
+  await row.before?.(server);
+  await flushFileSystem(path);
+  const { flushes, seeks } = disk;
+  disk.kind = kind;
+  const { rate, requests } = await row.run(server, 1000 * seconds);
+  disk.kind = undefined;
+  rates.note(row.title, name, rate, seconds);
+  rates.cost("flushes").note(row.title, name, Math.round((100 * (disk.flushes - flushes)) / requests) / 100);
+  if (kind.seekMs.read > 0) rates.cost("seeks").note(row.title, name, Math.round((10 * (disk.seeks - seeks)) / requests) / 10);
 }
 
 async function fill({ client }: Server, listed: number): Promise<void> {
@@ -88,17 +121,54 @@ async function fill({ client }: Server, listed: number): Promise<void> {
   });
 }
 
-function loadRows(durationMs: number): readonly Row[] {
-  const apply = async ({ client }: Server, load: Load): Promise<Outcome> => {
-    const { perSec, count } = await applyLoad(client, load, durationMs);
-    return { rate: unitsOf(load, perSec), requests: count };
-  };
+/** Also waits for qdfs to checkpoint these writes, which would otherwise keep the disk busy during one of the rounds. */
+async function fillCold(servers: readonly Server[], quick: boolean): Promise<Objects> {
+  say("storing the cold objects");
+  const objects = { directory: "cold", files: quick ? COLD_OBJECTS / 100 : COLD_OBJECTS };
+  let checkpointed: Promise<void> | undefined;
+  for (const { name, client } of servers) {
+    await putObjects(client, objects, COLD_GET.sizeBytes);
+    if (name === "qdfs" && !quick) checkpointed = Bun.sleep(CHECKPOINT_MS);
+  }
+  await checkpointed;
+  return objects;
+}
+
+async function apply({ client }: Server, load: Load, durationMs: number, chosen?: Objects): Promise<Outcome> {
+  const { perSec, count } = await applyLoad(client, load, durationMs, chosen);
+  return { rate: unitsOf(load, perSec), requests: count };
+}
+
+async function cacheSmallObjects({ client }: Server): Promise<void> {
+  const objects = objectsToRead(SMALL_GET.sizeBytes);
+  for (let index = 0; index < objects.files; index++) await client.download(keyOf(objects, index));
+}
+
+async function cachedGetsBeside(server: Server, load: Load, durationMs: number, chosen?: Objects): Promise<Outcome> {
+  const [gets] = await Promise.all([apply(server, SMALL_GET, durationMs), apply(server, load, durationMs, chosen)]);
+  return gets;
+}
+
+const LOAD_ROWS: readonly Row[] = [
+  ...PUTS.map((load): Row => ({ title: titleOf(load), run: (server, durationMs) => apply(server, load, durationMs) })),
+  {
+    title: "cached get 4 KiB beside one writer, per second",
+    before: cacheSmallObjects,
+    run: (server, durationMs) => cachedGetsBeside(server, SMALL_PUT, durationMs),
+  },
+];
+
+function coldRows(objects: Objects): readonly Row[] {
   return [
-    ...PUTS.map((load): Row => ({ title: titleOf(load), run: (server) => apply(server, load) })),
     {
-      title: "cached get 4 KiB beside one writer, per second",
-      before: ({ client }) => applyLoad(client, SMALL_GET, durationMs / 2),
-      run: async (server) => (await Promise.all([apply(server, SMALL_GET), apply(server, SMALL_PUT)]))[0],
+      title: `cold ${titleOf(COLD_GET)}`,
+      before: evict,
+      run: (server, durationMs) => apply(server, COLD_GET, COLD_STRETCH * durationMs, objects),
+    },
+    {
+      title: "cached get 4 KiB beside these cold gets, per second",
+      before: (server) => evict(server).then(() => cacheSmallObjects(server)),
+      run: (server, durationMs) => cachedGetsBeside(server, COLD_GET, COLD_STRETCH * durationMs, objects),
     },
   ];
 }

@@ -1,90 +1,176 @@
-import { join } from "node:path";
-import { connect } from "../../../client/connect.ts";
-import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { MIB } from "../../../core/limits.ts";
-import { BINARY } from "../../repository.ts";
-import { timed } from "../../show.ts";
-import { HARD_DISK } from "../disks/model.ts";
-import { mountDisk } from "../disks/mount.ts";
-import { Figures } from "../figures.ts";
-import { valuesOf } from "../load.ts";
-import { evictFromCache, flushFileSystem, processorMs } from "../machine.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { KIB, MIB } from "../../../core/limits.ts";
+import type { Block } from "../../markdown.ts";
+import { type DiskKind, HARD_DISK, SLOWED_HARD_DISK } from "../disks/model.ts";
+import { Figures, inTurns } from "../figures.ts";
+import { scheduleOf } from "../headlines.ts";
+import { keyOf, type Objects, putObjects } from "../load.ts";
+import { processorMs, withDescendants } from "../machine.ts";
+import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
-import type { Setup } from "../store.ts";
-import { CODE, REPORT_MS, startServers, untilStatus } from "../stores/qdfs.ts";
+import { waitUntil } from "../store.ts";
+import { MINIO } from "../stores/minio.ts";
+import { CODE } from "../stores/qdfs.ts";
+import { type Code, type ServerWithDisks, startMinioWithDisks, startQdfsWithDisks } from "../stores/several-disks.ts";
 
-const OBJECT_BYTES = 32 * MIB;
-const PUTS_IN_FLIGHT = 3;
-const REMOVE_MS = 60 * 60_000;
+const LARGE_BYTES = 32 * MIB;
+const SMALL_BYTES = 200 * KIB;
+/** With little data, the objects get smaller, so that the progress still has enough steps. */
+const OBJECTS_MIN = 16;
+/** Only this part of the data is timed, which leaves out the costs that do not grow with the disk. */
+const TIMED = { from: 0.1, to: 0.9 };
+const POLL_MS = 50;
+const READ: Objects = { directory: "read", files: 16 };
+const USUAL_RATE_MS = 2000;
 
-export const recopy = sectionOf("three copies", undefined);
-export const rebuild = sectionOf("4+2", CODE);
+interface Layout {
+  readonly code: Code;
+  readonly disk: DiskKind;
+  readonly lostBytes: number;
+  readonly objectBytes: number;
+}
 
-function sectionOf(name: string, code: typeof CODE | undefined): Section<"mib"> {
+interface Row {
+  readonly title: string;
+  readonly rounds: number;
+  readonly hasReader?: boolean;
+}
+
+export const recopy: Section<"rounds" | "mib"> = {
+  summary: "the rebuild of a lost hard disk from copies beside MinIO, which needs root",
+  defaults: { rounds: 3, mib: 512 },
+  programs: [MINIO],
+  async measure(scratch, { rounds, mib, quick }) {
+    const schedule = scheduleOf("recopy", { rounds, seconds: 0, quick });
+    const rowOf = (title: string): Row => ({ title, rounds: schedule(title).rounds });
+    const large = { code: undefined, disk: HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
+    const small = { ...large, lostBytes: large.lostBytes / 4, objectBytes: SMALL_BYTES };
+    const rebuilds = new Rebuilds(scratch);
+    await rebuilds.measure(large, [rowOf("rebuild, MiB/s"), { ...rowOf("rebuild beside one reader, MiB/s"), hasReader: true }]);
+    await rebuilds.measure(small, [rowOf("rebuild of 200 KiB objects, MiB/s")]);
+    return [rebuilds.table()];
+  },
+};
+
+export const rebuild: Section<"rounds" | "mib"> = {
+  summary: "the rebuild of a lost hard disk with 4+2 beside MinIO, which needs root",
+  defaults: { rounds: 3, mib: 256 },
+  programs: [MINIO],
+  async measure(scratch, { rounds, mib }) {
+    const layout = { code: CODE, disk: SLOWED_HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
+    const rebuilds = new Rebuilds(scratch);
+    await rebuilds.measure(layout, [{ title: "rebuild with 4+2, MiB/s", rounds }]);
+    return [rebuilds.table()];
+  },
+};
+
+class Rebuilds {
+  readonly #scratch: Scratch;
+  readonly #figures = new Figures();
+
+  constructor(scratch: Scratch) {
+    this.#scratch = scratch;
+  }
+
+  /** The objects are stored once for all rows. A server runs only during its turn. */
+  async measure(layout: Layout, rows: readonly Row[]): Promise<void> {
+    await using cleanup = this.#scratch.cleanup.use(new AsyncDisposableStack());
+    const servers: ServerWithDisks[] = [];
+    for (const start of [startQdfsWithDisks, startMinioWithDisks])
+      servers.push(await start({ ...this.#scratch, cleanup }, layout.code));
+    say("storing the objects");
+    await Promise.all(servers.map((server) => fillAndStop(server, layout)));
+    for (const row of rows) {
+      for (let round = 0; round < row.rounds; round++) {
+        for (const server of inTurns(servers, round)) {
+          say(`${row.title}: round ${round + 1} of ${row.rounds} with ${server.name}`);
+          await server.startWithEmptyDisk();
+          await this.#measureOnce(server, layout, row);
+          await server.daemon.shutDown();
+        }
+      }
+    }
+  }
+
+  table(): Block {
+    return this.#figures.comparison("rates");
+  }
+
+  async #measureOnce(server: ServerWithDisks, layout: Layout, { title, hasReader }: Row): Promise<void> {
+    await using reader = hasReader ? startReader(server) : undefined;
+    const [timed] = await Promise.all([watchRebuild(server, layout, reader), server.replace?.()]);
+    const mibPerSec = timed.mib / timed.seconds;
+    const noteCost = (cost: string, value: number): void => this.#figures.cost(cost).note(title, server.name, value);
+    this.#figures.note(title, server.name, mibPerSec, timed.seconds);
+    noteCost("% of the disk's speed", Math.round((100 * mibPerSec * MIB) / layout.disk.bytesPerSec));
+    noteCost("flushes per MiB", timed.flushes / timed.mib);
+    noteCost("CPU ms per MiB", timed.cpuMs / timed.mib);
+    if (reader === undefined) return;
+    const before = reader.gets();
+    await Bun.sleep(USUAL_RATE_MS);
+    const usualPerSec = (1000 * (reader.gets() - before)) / USUAL_RATE_MS;
+    noteCost("% of the reader's usual rate", Math.round((100 * timed.gets) / timed.seconds / usualPerSec));
+  }
+}
+
+async function fillAndStop(server: ServerWithDisks, { code, lostBytes, objectBytes }: Layout): Promise<void> {
+  const totalBytes = lostBytes * (code?.k ?? 1);
+  const sizeBytes = Math.min(objectBytes, totalBytes / OBJECTS_MIN);
+  await putObjects(server.client, READ, 4 * KIB);
+  await putObjects(server.client, { directory: "data", files: Math.ceil(totalBytes / sizeBytes) }, sizeBytes);
+  await server.settle?.(lostBytes);
+  await server.daemon.shutDown();
+}
+
+interface Reader extends AsyncDisposable {
+  gets(): number;
+}
+
+/** Gets one small object after the other until it is disposed of. The disposal rejects if a get has failed. */
+function startReader({ name, client }: ServerWithDisks): Reader {
+  let [gets, missed, isStopped] = [0, 0, false];
+  const read = async (): Promise<void> => {
+    for (let turn = 0; !isStopped; turn++) {
+      try {
+        await client.download(keyOf(READ, turn % READ.files));
+        gets += 1;
+      } catch (error) {
+        // While MinIO heals a drive, it can answer 404 for a stored object.
+        if (name !== "MinIO" || codeOf(error) !== "NOT_FOUND") throw error;
+        missed += 1;
+      }
+    }
+    if (missed > 0) say(`${name} has answered ${missed} of ${gets + missed} gets with 404; they do not count`);
+  };
+  const ended = Promise.allSettled([read()]);
   return {
-    summary: `the rebuild of a lost hard disk with ${name}, which needs root`,
-    defaults: { mib: 2048 },
-    programs: [],
-    async measure({ setupOf, cleanup }, { mib }) {
-      const { lostBytes, tookMs, cpuMs } = await loseAndRebuild(setupOf("rebuild", BINARY, cleanup), code, mib * MIB);
-      const figures = new Figures();
-      const bytesPerSec = (1000 * lostBytes) / tookMs;
-      figures.note("data on the lost disk, MiB", name, lostBytes / MIB);
-      figures.note("rebuild, seconds", name, tookMs / 1000);
-      figures.note("rebuild, MiB/s", name, bytesPerSec / MIB);
-      figures.note("share of the disk's sequential speed, %", name, (100 * bytesPerSec) / HARD_DISK.bytesPerSec);
-      figures.note("DataNodes' CPU time, ms per MiB", name, cpuMs / (lostBytes / MIB));
-      return [figures.table()];
+    gets: () => gets,
+    async [Symbol.asyncDispose]() {
+      isStopped = true;
+      const [outcome] = await ended;
+      if (outcome.status === "rejected") throw outcome.reason;
     },
   };
 }
 
-/** The cluster has no more DataNodes than its layout needs, so the new disk receives everything that the lost one held. */
-async function loseAndRebuild(
-  setup: Setup,
-  code: typeof CODE | undefined,
-  bytesMin: number,
-): Promise<Record<"lostBytes" | "tookMs" | "cpuMs", number>> {
-  const nodes = code === undefined ? 3 : code.k + code.m;
-  const paths = Array.from({ length: nodes + 1 }, (_, index) => join(setup.dataDir, `dn${index + 1}`));
-  const disks = [];
-  for (const path of paths) disks.push(await mountDisk(path, setup.cleanup));
-  const servers = await startServers(setup, nodes);
-  const library = await connect({ addresses: [servers.address], cacheDir: null });
-  setup.cleanup.defer(() => library.close());
-  if (code !== undefined) await library.setStorage({ ...code, dropCopiesAfterMs: 0 });
+type Counters = Readonly<Record<"seconds" | "mib" | "flushes" | "cpuMs" | "gets", number>>;
 
-  const bytesPerObject = OBJECT_BYTES / (code?.k ?? 1);
-  const objects = Math.ceil(bytesMin / bytesPerObject);
-  const lostBytes = objects * bytesPerObject;
-  const content = valuesOf(OBJECT_BYTES).next();
-  say("storing the objects");
-  await forEachConcurrently(Array(objects).keys(), PUTS_IN_FLIGHT, async (index) => {
-    await library.put(`/object-${index}`, content);
-  });
-  say("the objects are stored");
-  const isComplete: Parameters<typeof untilStatus>[1] = ({ storage, rebalance }) =>
-    !rebalance && (code === undefined || (storage?.settled === true && storage.shardBytes >= nodes * lostBytes));
-  await Bun.sleep(REPORT_MS);
-  await untilStatus(library, isComplete);
-
-  await servers.node(0).stop();
-  await servers.waitFor((status) => status.nodes.some(({ state }) => state === "down"));
-  for (const path of paths) {
-    await flushFileSystem(path);
-    evictFromCache(path);
-  }
-  await flushFileSystem(setup.dataDir);
-  for (const disk of disks) disk.kind = HARD_DISK;
-  // These are the steps of `qdfs replace`, which itself needs `qdfs server`.
-  await library.vacate({ nodes: [1], acceptLoss: false, dryRun: false, cancel: false });
-  await servers.addNode().start();
-  say("rebuilding");
-  const pids = servers.nodes.slice(1).flatMap(({ pid }) => pid ?? []);
-  const beforeMs = processorMs(pids);
-  const { tookMs } = await timed(async () => {
-    await servers.ok(["remove", "--dead", "dn-1"], { timeoutMs: REMOVE_MS });
-    await untilStatus(library, isComplete);
-  });
-  return { lostBytes, tookMs, cpuMs: processorMs(pids) - beforeMs };
+/** Resolves with what happened during the timed part, once the disk has all its data again. */
+async function watchRebuild(server: ServerWithDisks, layout: Layout, reader: Reader | undefined): Promise<Counters> {
+  const countersAt = async (share: number): Promise<Counters> => {
+    await waitUntil(`the rebuild of ${server.name}`, POLL_MS, () => server.storedBytes() >= share * layout.lostBytes);
+    return {
+      seconds: performance.now() / 1000,
+      mib: server.storedBytes() / MIB,
+      flushes: server.lastDisk.flushes,
+      gets: reader?.gets() ?? 0,
+      cpuMs: processorMs(withDescendants(server.daemon.pid)),
+    };
+  };
+  for (const disk of server.disks) disk.kind = layout.disk;
+  const [from, to] = [await countersAt(TIMED.from), await countersAt(TIMED.to)];
+  for (const disk of server.disks) disk.kind = undefined;
+  await countersAt(1);
+  const grown = (name: keyof Counters): number => to[name] - from[name];
+  return { seconds: grown("seconds"), mib: grown("mib"), flushes: grown("flushes"), cpuMs: grown("cpuMs"), gets: grown("gets") };
 }

@@ -19,6 +19,9 @@ export const MINIO_VARIABLES = {
   MINIO_CALLHOME_ENABLE: "off",
 };
 
+/** The scanner begins a minute after the start. On a slow disk, its seeks would slow down whichever row is measured then. */
+export const WITHOUT_SCANNER = { ...MINIO_VARIABLES, _MINIO_SCANNER: "off" };
+
 export const minio: Store<S3Client> = {
   name: "MinIO",
   servers: "1 server with 4 drives",
@@ -28,9 +31,13 @@ export const minio: Store<S3Client> = {
 };
 
 /** One server, because in a container MinIO refuses a cluster on the loopback address. */
-export async function startMinio(setup: Setup, driveCount = 4): Promise<Cluster<S3Client> & RestartableStore> {
+export async function startMinio(
+  setup: Setup,
+  driveCount = 4,
+  variables = MINIO_VARIABLES,
+): Promise<Cluster<S3Client> & RestartableStore> {
   const address = await freeAddress();
   const drives = Array.from({ length: driveCount }, (_, index) => join(setup.dataDir, `drive-${index + 1}`));
-  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], MINIO_VARIABLES);
+  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], variables);
   return { client: await openS3(address), pids: () => [server.pid], crashAndStart: () => server.restart() };
 }

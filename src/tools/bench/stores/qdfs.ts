@@ -1,12 +1,20 @@
 import { join } from "node:path";
-import { connect, type Client as Library } from "../../../client/connect.ts";
+import { connect } from "../../../client/connect.ts";
 import { benchTargetOf } from "../../../verify/bench/processes/target.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import type { Client, Cluster, RestartableStore, Setup, StorageNode, Store } from "../store.ts";
+import {
+  type Client,
+  type Cluster,
+  type RestartableStore,
+  type Setup,
+  type StorageNode,
+  type Store,
+  waitUntil,
+} from "../store.ts";
 
 export const qdfsThroughS3: Store<S3Client> = {
   name: "qdfs",
@@ -58,22 +66,10 @@ export interface CodedCluster extends Cluster<S3Client> {
   loseDisk(): Promise<void>;
 }
 
-type Status = Awaited<ReturnType<Library["status"]>>;
-
 export const CODE = { k: 4, m: 2 };
-const SETTLE_MS = 10 * 60_000;
 const POLL_MS = 250;
 /** The status reflects a put only after the next heartbeats, which arrive within this time. */
-export const REPORT_MS = 2000;
-
-export async function untilStatus(library: Library, isDone: (status: Status) => boolean): Promise<void> {
-  for (const endMs = performance.now() + SETTLE_MS; ; await Bun.sleep(POLL_MS)) {
-    const status = await library.status();
-    if (isDone(status)) return;
-    if (performance.now() > endMs)
-      throw new Error(`the data is not in place: ${JSON.stringify([status.storage, status.rebalance])}`);
-  }
-}
+const REPORT_MS = 2000;
 
 /** Six DataNodes with 4+2, through S3. */
 export async function startCoded(setup: Setup, options: { readonly directShards: boolean }): Promise<CodedCluster> {
@@ -86,7 +82,7 @@ export async function startCoded(setup: Setup, options: { readonly directShards:
     ...(await withGateway(setup, servers)),
     settle: async () => {
       await Bun.sleep(REPORT_MS);
-      await untilStatus(library, ({ storage }) => storage?.settled === true);
+      await waitUntil("the encoding", POLL_MS, async () => (await library.status()).storage?.settled === true);
     },
     loseDisk: async () => {
       await servers.node(0).stop();
@@ -110,7 +106,7 @@ export const qdfsWithLibrary: Store = {
 };
 
 export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
-  const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one extra directory for a replacement node
+  const dataDirs = Array.from({ length: nodes }, (_, index) => join(dataDir, `dn${index + 1}`));
   // Without --expect, later nodes start a rebalancing, whose old copies would count as used space.
   const superFlags = ["--expect", String(nodes)];
   const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs, superFlags };

@@ -5,7 +5,7 @@ import type { S3Client } from "../s3-client.ts";
 import type { Scratch } from "../scratch.ts";
 import { say } from "../section.ts";
 import type { Cluster, RestartableStore } from "../store.ts";
-import { MINIO, startMinio } from "./minio.ts";
+import { MINIO, MINIO_VARIABLES, startMinio } from "./minio.ts";
 import { startOneServer } from "./qdfs.ts";
 
 export interface SingleServer extends Cluster<S3Client>, RestartableStore {
@@ -13,9 +13,13 @@ export interface SingleServer extends Cluster<S3Client>, RestartableStore {
 }
 
 /** `flags` are for `qdfs server`. */
-export async function startBoth({ setupOf, cleanup }: Scratch, flags: readonly string[] = []): Promise<readonly SingleServer[]> {
+export async function startBoth(
+  { setupOf, cleanup }: Scratch,
+  flags: readonly string[] = [],
+  minioVariables = MINIO_VARIABLES,
+): Promise<readonly SingleServer[]> {
   return [
     { name: "qdfs", ...(await startOneServer(setupOf("qdfs", BINARY, cleanup), flags)) },
-    { name: "MinIO", ...(await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), 1)) },
+    { name: "MinIO", ...(await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), 1, minioVariables)) },
   ];
 }
