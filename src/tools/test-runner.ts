@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { withTimeout } from "../core/base/concurrency/timeout.ts";
+import { MIB } from "../core/limits.ts";
 import { processTimers } from "../host/supervisor/time-limit.ts";
 import { ROOT } from "./repository.ts";
 import { TestProgress } from "./test-progress.ts";
@@ -14,6 +15,18 @@ export const TIMINGS = "test/timings.json";
  * many test files in one process, creating the checksum hashers would take seconds.
  */
 export const TEST_ENGINE_ENV = { BUN_JSC_useWasmFastMemory: "0" } as const;
+
+/**
+ * The workers keep all CPUs busy, and run most code only briefly. So the engine's background threads and its last compiler tier
+ * cost more than they save. That tier is delayed instead of turned off, because long-lived.ts acts on BUN_JSC_useFTLJIT.
+ */
+const WORKER_ENGINE_ENV = {
+  BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "5000000",
+  BUN_JSC_useConcurrentGC: "0",
+  BUN_JSC_numberOfGCMarkers: "1",
+  // The heap may grow to this size without a full collection.
+  BUN_JSC_largeHeapSize: String(128 * MIB),
+} as const;
 
 /** How long to wait for the end of the report after `bun test` has exited. A process that a test left may hold the pipe open. */
 const REPORT_END_MS = 5_000;
@@ -51,7 +64,7 @@ export async function runTests(
   ];
   const child = Bun.spawn([process.execPath, "test", ...flags, ...args], {
     cwd: ROOT,
-    env: { ...process.env, ...TEST_ENGINE_ENV, QDFS_BIN: binary },
+    env: { ...process.env, ...TEST_ENGINE_ENV, ...WORKER_ENGINE_ENV, QDFS_BIN: binary },
     stdio: ["ignore", "inherit", "pipe"],
   });
   const printed = printProgress(child.stderr);
