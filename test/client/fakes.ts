@@ -5,7 +5,7 @@ import { assemble } from "../../src/client/assemble.ts";
 import type { Client } from "../../src/client/client.ts";
 import { type MapCache, noMapCache } from "../../src/client/cluster/map-cache.ts";
 import { NO_BYTES } from "../../src/core/base/bytes.ts";
-import { checksumOf, sha256 } from "../../src/core/base/checksum.ts";
+import { checksumOf, sha256, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../src/core/base/ids.ts";
 import { PARTITIONS } from "../../src/core/limits.ts";
@@ -37,6 +37,9 @@ import type {
   Version,
 } from "../../src/core/wire/messages.ts";
 import type { MapDisk } from "../../src/datanode/membership/adopted-map.ts";
+
+// Otherwise virtual time would pass while the first hasher compiles, and more of it on a slower machine.
+await warmUpChecksums(32);
 
 export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
   const grpc = `n${number}:1`;

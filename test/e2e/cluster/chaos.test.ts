@@ -5,7 +5,7 @@
  *
  * The runs take minutes, so they are long tests. QDFS_SEED repeats the faults, but not the timing of the processes.
  */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
@@ -16,10 +16,6 @@ import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
 
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
-
-/** Time for starting, healing and judging, beside the faults. */
-const MARGIN_MS = 600_000;
 /** A run says when it begins, and then a line for each fault and its end. */
 const LINES_MIN = 5;
 
@@ -66,96 +62,72 @@ async function untilFaults(stderr: ReadableStream): Promise<void> {
 }
 
 describe("qdfs chaos", () => {
-  test.if(LONG)(
-    "with faults of every kind ends with the verdict ok and leaves nothing behind",
-    async () => {
-      using dir = scratch();
-      const durationSec = 240;
-      const { faults, faultsTotal, operations, check } = await endsWell(dir.path, durationSec);
-      // A slow machine makes few faults.
-      expect(faultsTotal).toBeGreaterThan(durationSec / 10);
-      expect(Object.keys(faults).length).toBeGreaterThan(2);
-      expect(operations.put?.ok).toBeGreaterThan(0);
-      expect(operations.get?.ok).toBeGreaterThan(0);
-      expect(check.operationsChecked).toBeGreaterThan(2 * durationSec);
-      expect(left(dir.path)).toEqual([]);
-      expect(processesOf(dir.path)).toEqual([]);
-    },
-    300_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with faults of every kind ends with the verdict ok and leaves nothing behind", async () => {
+    using dir = scratch();
+    const durationSec = 240;
+    const { faults, faultsTotal, operations, check } = await endsWell(dir.path, durationSec);
+    // A slow machine makes few faults.
+    expect(faultsTotal).toBeGreaterThan(durationSec / 10);
+    expect(Object.keys(faults).length).toBeGreaterThan(2);
+    expect(operations.put?.ok).toBeGreaterThan(0);
+    expect(operations.get?.ok).toBeGreaterThan(0);
+    expect(check.operationsChecked).toBeGreaterThan(2 * durationSec);
+    expect(left(dir.path)).toEqual([]);
+    expect(processesOf(dir.path)).toEqual([]);
+  });
 
-  test.if(LONG)(
-    "with kills alone loses no acknowledged put",
-    async () => {
-      using dir = scratch();
-      const durationSec = 240;
-      const { faults, operations } = await endsWell(
-        dir.path,
-        durationSec,
-        "--faults",
-        "kill,kill-supernode,kill-all",
-        "--rate",
-        "300",
-      );
-      expect(Object.keys(faults).every((kind) => kind.startsWith("kill"))).toBe(true);
-      expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(durationSec / 6);
-      expect(operations.put?.ok).toBeGreaterThan(durationSec * 20);
-    },
-    300_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with kills alone loses no acknowledged put", async () => {
+    using dir = scratch();
+    const durationSec = 240;
+    const { faults, operations } = await endsWell(
+      dir.path,
+      durationSec,
+      "--faults",
+      "kill,kill-supernode,kill-all",
+      "--rate",
+      "300",
+    );
+    expect(Object.keys(faults).every((kind) => kind.startsWith("kill"))).toBe(true);
+    expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(durationSec / 6);
+    expect(operations.put?.ok).toBeGreaterThan(durationSec * 20);
+  });
 
-  test.if(LONG)(
-    "with gateways that are killed finds every S3 feature linearizable",
-    async () => {
-      using dir = scratch();
-      const { s3, faults } = await endsWell(dir.path, 60, "--gateways", "3", "--rate", "10", "--faults", "kill,kill-gateway");
-      expect(faults["kill-gateway"]).toBeGreaterThan(0);
-      expect(s3?.unknownOutcomes).toBeGreaterThan(0);
-      expect(new Set(s3?.features.map(({ verdict }) => verdict))).toEqual(new Set(["ok"]));
-    },
-    300_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with gateways that are killed finds every S3 feature linearizable", async () => {
+    using dir = scratch();
+    const { s3, faults } = await endsWell(dir.path, 60, "--gateways", "3", "--rate", "10", "--faults", "kill,kill-gateway");
+    expect(faults["kill-gateway"]).toBeGreaterThan(0);
+    expect(s3?.unknownOutcomes).toBeGreaterThan(0);
+    expect(new Set(s3?.features.map(({ verdict }) => verdict))).toEqual(new Set(["ok"]));
+  });
 
-  test.if(LONG)(
-    "with an erasure code that changes ends with the verdict ok, and with all chunks in shards",
-    async () => {
-      using dir = scratch();
-      const { storage } = await endsWell(dir.path, 45, "--nodes", "6", "--storage", "4+2");
-      expect(storage?.code).toBe("4+2");
-      expect(storage?.changes).toBeGreaterThan(0);
-      expect(storage?.shardBytes).toBeGreaterThan(0);
-    },
-    300_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with an erasure code that changes ends with the verdict ok, and with all chunks in shards", async () => {
+    using dir = scratch();
+    const { storage } = await endsWell(dir.path, 45, "--nodes", "6", "--storage", "4+2");
+    expect(storage?.code).toBe("4+2");
+    expect(storage?.changes).toBeGreaterThan(0);
+    expect(storage?.shardBytes).toBeGreaterThan(0);
+  });
 
-  test.if(LONG)(
-    "with three SuperNodes ends with the verdict ok",
-    async () => {
-      using dir = scratch();
-      const { supernodes, faults } = await endsWell(dir.path, 120, "--supernodes", "3");
-      expect(supernodes).toBe(3);
-      expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(20);
-    },
-    180_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with three SuperNodes ends with the verdict ok", async () => {
+    using dir = scratch();
+    const { supernodes, faults } = await endsWell(dir.path, 120, "--supernodes", "3");
+    expect(supernodes).toBe(3);
+    expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(20);
+  });
 
-  test.if(LONG)(
-    "with links that are slow, reset and cut by proxies ends with the verdict ok",
-    async () => {
-      using dir = scratch();
-      const durationSec = 240;
-      const { faults } = await endsWell(
-        dir.path,
-        durationSec,
-        "--network",
-        "proxies",
-        "--faults",
-        "delay,reset,cut,one-way,partition",
-      );
-      expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(durationSec / 6);
-    },
-    300_000 + MARGIN_MS,
-  );
+  test.if(LONG)("with links that are slow, reset and cut by proxies ends with the verdict ok", async () => {
+    using dir = scratch();
+    const durationSec = 240;
+    const { faults } = await endsWell(
+      dir.path,
+      durationSec,
+      "--network",
+      "proxies",
+      "--faults",
+      "delay,reset,cut,one-way,partition",
+    );
+    expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(durationSec / 6);
+  });
 
   test.if(LONG)(
     "ends early on a signal without leaving processes, and `qdfs check` judges its history again and sees when a read goes back",
@@ -179,25 +151,20 @@ describe("qdfs chaos", () => {
       const { exit, stdout } = await check();
       expect([exit, stdout.toString().includes("stale read")]).toEqual([Exit.VIOLATION, true]);
     },
-    MARGIN_MS,
   );
 
-  test.if(LONG)(
-    "ends its processes when it is killed",
-    async () => {
-      using dir = scratch();
-      const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
-      // No faults that mount something: with proxies, nobody would be left to unmount it.
-      const args = ["chaos", "--duration", "10m", "--seed", `${SEED}`, "--faults", "freeze,kill,cut", "--json"];
-      await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "ignore", stderr: "pipe" });
-      await untilFaults(child.stderr);
-      expect(processesOf(dir.path).length).toBeGreaterThan(1);
-      child.kill("SIGKILL");
-      await child.exited;
-      await until(() => processesOf(dir.path).length === 0, "the end of all servers");
-    },
-    MARGIN_MS,
-  );
+  test.if(LONG)("ends its processes when it is killed", async () => {
+    using dir = scratch();
+    const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
+    // No faults that mount something: with proxies, nobody would be left to unmount it.
+    const args = ["chaos", "--duration", "10m", "--seed", `${SEED}`, "--faults", "freeze,kill,cut", "--json"];
+    await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "ignore", stderr: "pipe" });
+    await untilFaults(child.stderr);
+    expect(processesOf(dir.path).length).toBeGreaterThan(1);
+    child.kill("SIGKILL");
+    await child.exited;
+    await until(() => processesOf(dir.path).length === 0, "the end of all servers");
+  });
 
   test("refuses what makes no sense", async () => {
     using dir = scratch();

@@ -2,7 +2,7 @@
  * The data directory of a SuperNode is copied and used twice, or replaced by an older copy. One SuperNode survives, and the other
  * one ends by itself. No client sees old data. QDFS_LONG=1 runs 24 variants, QDFS_VARIANT=N runs a single one.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
@@ -12,8 +12,6 @@ import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 import { RegisterLoad } from "../register-load.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const { QDFS_VARIANT } = process.env;
 /** One with short pauses. */

@@ -62,7 +62,7 @@ test.if(LONG)("a member that is refused only later ends with the exit code of th
   const node = new ServerProcess(builtBinary(), "datanode", args, join(cluster.dir, "late-node"), {});
   await node.start(); // neither SuperNode answers yet, so it starts with the map that it has
   await other.supernode.start();
-  await until(() => !node.running, "the member ends", 180_000);
+  await until(() => !node.running, "the member ends");
   expect(await node.stop()).toBe(Exit.USAGE);
   expect(node.stderr()).toContain("WRONG_CLUSTER");
   await cluster.supernode.start();

@@ -2,7 +2,7 @@
  * Programs on two real mounts, while servers are killed and frozen, and mounts are killed. What they were told is judged as in
  * the simulator. They are those of coreutils, which report the errors of `close`.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { FRESH_MS } from "../../../src/frontends/mount/tree.ts";
@@ -17,11 +17,9 @@ import { pick } from "../../../src/verify/sim/plan.ts";
 import { Recorder } from "../../../src/verify/sim/recorder.ts";
 import { Violations } from "../../../src/verify/sim/violation.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
-import { PATIENCE_MS, startCluster, textOf as storedText } from "../../support/harness.ts";
+import { startCluster, textOf as storedText } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const FAULTS_MS = 30_000;
 /** Each mount is killed once. */

@@ -1,5 +1,5 @@
 /** Commands in a network namespace from which only forwarded ports lead to the cluster, as with `ssh -L`. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join, resolve } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
@@ -7,11 +7,9 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
 import { block } from "../../install/shell.ts";
-import { builtBinary, makeTree, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
+import { builtBinary, makeTree, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const TUNNEL_PORT = 17000;
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -20,7 +18,7 @@ describe.if(LONG && canRun).each(["open", "secure"])("through one forwarded port
   let cluster: LocalCluster;
   beforeAll(async () => {
     cluster = await startCluster({ superFlags: kind === "secure" ? ["--secure"] : [] });
-  }, PATIENCE_MS);
+  });
   afterAll(() => cluster?.stop());
 
   /** Runs a script in a new home directory. TUNNEL_PORT leads to `server`, and each of `more` is forwarded under its own port. */

@@ -67,7 +67,7 @@ test.if(LONG)("without free inodes, the doctor says so, and deleted objects give
     expect(await server.text("doctor")).not.toContain("All files can be read and written");
     await expect(put("new")).rejects.toMatchObject({ name: "InsufficientStorage" });
     await server.s3.deleteObjects({ Bucket, Delete: { Objects: keys.map((Key) => ({ Key })) } });
-    await until(() => statfsSync(disk.path).ffree >= 70, "the trash has given way", 120_000);
+    await until(() => statfsSync(disk.path).ffree >= 70, "the trash has given way");
     await put("new");
   }),
 );

@@ -23,7 +23,7 @@ async function disksOf(network: TestNetwork, machine: TestMachine, ...names: str
 async function untilReported(machine: TestMachine, kind: string) {
   const findings = async () =>
     JSON.parse((await machine.run(["doctor", "--json", "--limit", "0"])).stdout.toString() || "{}").findings;
-  return await until(async () => (await findings())?.find((finding) => finding.kind === kind), kind, 60_000);
+  return await until(async () => (await findings())?.find((finding) => finding.kind === kind), kind);
 }
 
 for (const volumes of ["data1", "data{1...2}"])

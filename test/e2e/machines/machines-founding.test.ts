@@ -1,5 +1,5 @@
 /** `qdfs server` with a list, on machines in namespaces: the first start, later starts, and starts that must be refused. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
@@ -8,8 +8,6 @@ import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { newSecret, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 const ORDERS = ["123", "132", "213", "231", "312", "321"];
 const WITH_BUCKET = ["--bucket", BUCKET];

@@ -1,5 +1,5 @@
 /** Clusters of `qdfs server` grow when their list is edited, while a client writes. The machines run in namespaces. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
@@ -7,12 +7,10 @@ import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { PATIENCE_MS, until } from "../../support/harness.ts";
+import { until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
-
-setDefaultTimeout(2 * PATIENCE_MS);
 
 const WITH_BUCKET = ["--bucket", BUCKET];
 const CAMERA = { accessKey: "camera-key", secretKey: "camera-secret" };

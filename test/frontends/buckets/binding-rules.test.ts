@@ -1,5 +1,5 @@
 /** The quota, the default retention and a mirror target's read-only state, through every interface of a secure cluster. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { askTlsNames } from "../../../src/adapters/transport/http/tls-names.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
@@ -18,8 +18,6 @@ import { LONG } from "../../support/long.ts";
 import { ROOT_KEY, SharedConsole, Visitor } from "../console/shared-console.ts";
 import { PlainFiles } from "../files-service/plain-files.ts";
 import { errnoOf, mountOn } from "../mount/mounted.ts";
-
-setDefaultTimeout(240_000);
 
 const CONTENT = "0123456789";
 const RETENTION = { mode: "COMPLIANCE", days: 1 };

@@ -2,7 +2,7 @@
  * Fills a real MinIO at random, stops it, and starts qdfs on its directory. The copy is killed at random points. Afterwards, qdfs
  * must answer like MinIO, also to MinIO's users. QDFS_SEED repeats a run, except for the moments of the kills.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
@@ -12,7 +12,7 @@ import { readMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
-import { bytesOf, PATIENCE_MS, until } from "../../support/harness.ts";
+import { bytesOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { SEED } from "../../support/seed.ts";
@@ -21,7 +21,6 @@ import { answersOf, ok, versionsIn } from "./answers.ts";
 import { type Access, keyOf, send, statusOf } from "./requests.ts";
 import { hashesIn, policyOf, statement } from "./writer.ts";
 
-setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 const STEPS = 500;
 const BUCKETS = ["plain", "super", "versions", "late", "suspended", "locked"];

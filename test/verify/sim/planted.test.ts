@@ -1,5 +1,5 @@
 /** Checks that the simulator finds every planted bug. If it did not, its clean runs would prove nothing. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
@@ -12,9 +12,6 @@ import { withSeed } from "./renew-seeds.ts";
 import { bugsByRule } from "./rules.ts";
 import { BROKEN_CODE, ENGINE, findSeed, hunt, isViolation, PLANT, ROOT } from "./seed-search.ts";
 import { unknownNames } from "./unknown-names.ts";
-
-/** The tests wait for each other, and some of them run hundreds of seeds. */
-setDefaultTimeout(3_600_000);
 
 /** Seeds to run with each harmless change. */
 const SEEDS_HARMLESS = 4;

@@ -1,10 +1,8 @@
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { RECIPES } from "../../../src/verify/sim/recipes.ts";
 import { LONG } from "../../support/long.ts";
 import { SEARCH, SEED } from "../../support/seed.ts";
 import { sim } from "./program.ts";
-
-setDefaultTimeout(3_600_000);
 
 const SEEDS = SEARCH ? 2_000 : 500;
 /** Processes that share these seeds. */

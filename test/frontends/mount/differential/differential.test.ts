@@ -2,9 +2,8 @@
  * Random programs must get the same results, errors and bytes from a mount as from the local disk. Afterwards a second mount must
  * show the same files, and the versions, the trash and the bytes on the DataNode must be what the pages about mounts promise.
  */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { release } from "node:os";
-import { PATIENCE_MS } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { SEED } from "../../../support/seed.ts";
 import { isDocumented } from "../documented.ts";
@@ -12,10 +11,8 @@ import { Comparison, canCompare } from "./comparison.ts";
 import { DIFFERENCES } from "./differences.ts";
 import { generate, KINDS } from "./generate.ts";
 
-setDefaultTimeout(PATIENCE_MS);
-
 const { QDFS_POSIX_SEED: REPLAYED, QDFS_POSIX_PROGRAM: PROGRAM } = process.env;
-const COMMAND = "bun test test/frontends/mount/differential -t replay";
+const COMMAND = "bun test --timeout 600000 test/frontends/mount/differential -t replay";
 const LINUX = `${/^\d+\.\d+/.exec(release())?.[0]}.0`;
 const SEARCH_MS = 60_000;
 const SHORTEN_MS = 60_000;

@@ -238,7 +238,7 @@ const seeds = replayed ? [Number(replayed)] : Array.from({ length: LONG ? 6 : 1 
 test.each(seeds)("random policies and sessions grant what AWS grants, and reveal nothing more (seed %d)", async (seed) => {
   const { violations, verdicts } = await explore(seed, seed === 1 ? SHORT : THOROUGH);
   const summary = [...new Set(violations.map(({ property, name }) => `${name}, property ${property}`))];
-  const replay = `QDFS_AUTH_SEED=${seed} bun test ${import.meta.path}`;
+  const replay = `QDFS_AUTH_SEED=${seed} bun test --timeout 600000 ${import.meta.path}`;
   expect(summary, `Replay with ${replay}\nThe first violation: ${JSON.stringify(violations[0])}`).toEqual([]);
 
   const grantable = (name) =>

@@ -84,7 +84,7 @@ test.if(LONG)("qdfs answers random requests as MinIO does, except for the listed
   await forEachConcurrently(seeds, 8, (seed) => comparison.run(seed, gateway.ready, minio));
   console.log(`${comparison.requests} requests in ${seeds.length} sequences, ${comparison.unknown.size} unlisted differences`);
 
-  const replay = "QDFS_LONG=1 QDFS_DEBUG=1 QDFS_MINIO_SEEDS=SEED bun test test/frontends/s3/minio";
+  const replay = "QDFS_LONG=1 QDFS_DEBUG=1 QDFS_MINIO_SEEDS=SEED bun test --timeout 600000 test/frontends/s3/minio";
   const unknown = [...comparison.unknown.values()].sort().join("\n");
   if (unknown !== "") throw new Error(`These differences (qdfs | MinIO) are not listed. To replay one: ${replay}\n${unknown}`);
   if (process.env.QDFS_MINIO_SEEDS !== undefined) return;

@@ -1,5 +1,5 @@
 /** Guards of a mirror's deletions and overwrites that matter only on a rare path, or in a race. rules.test.ts has the others. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
 import { statusOf, storedId } from "../../../../src/frontends/buckets/versions.ts";
@@ -10,8 +10,6 @@ import { runMirrors } from "../../../../src/frontends/s3/mirror/run.ts";
 import { MirrorTarget } from "../../../../src/frontends/s3/mirror/target.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { BUCKET, EVERY_MS, openSite } from "./site.ts";
-
-setDefaultTimeout(120_000); // for busy machines
 
 const PATH = `/${BUCKET}/a`;
 

@@ -2,7 +2,7 @@
  * Each client library goes through the life of a bucket with its default settings. `npm run test:search` installs the newest
  * versions instead of the pinned ones. QDFS_SDKS_MINIO=1 runs the programs against MinIO, which shows whose fault a failure is.
  */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -18,8 +18,6 @@ import { BUCKET_PREFIX, IsolatedStore } from "./isolated-store.ts";
 import { build } from "./jvm/build.ts";
 import { SDK_2 } from "./jvm/clients.ts";
 import { problemsIn } from "./verdict.ts";
-
-setDefaultTimeout(1_200_000); // a test may have to download and compile its client
 
 const NEWEST = SEARCH;
 const ON_MINIO = Boolean(process.env.QDFS_SDKS_MINIO);

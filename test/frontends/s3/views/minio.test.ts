@@ -57,42 +57,38 @@ async function readByRclone({ endpoint, accessKey, secretKey }: Access, bucket: 
   };
 }
 
-test.if(LONG)(
-  "views equal a versioned bucket of MinIO at random moments",
-  async () => {
-    await installClients();
-    await using minio = await startMinio(newDir());
-    await using qdfs = await ServedS3.start();
-    const sdks = [sdkOf(qdfs.gateway), sdkOf(minio)];
-    for (const sdk of sdks) await sdk.createBucket({ Bucket });
-    await new Windows(qdfs.client, realRuntime("quiet")).setKeep(Bucket, DAY_MS, "");
-    await sdks[1].putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
-    for (const sdk of sdks) await change(sdk, { kind: "put", Key: "first", sizeBytes: 70_000 }, -1);
+test.if(LONG)("views equal a versioned bucket of MinIO at random moments", async () => {
+  await installClients();
+  await using minio = await startMinio(newDir());
+  await using qdfs = await ServedS3.start();
+  const sdks = [sdkOf(qdfs.gateway), sdkOf(minio)];
+  for (const sdk of sdks) await sdk.createBucket({ Bucket });
+  await new Windows(qdfs.client, realRuntime("quiet")).setKeep(Bucket, DAY_MS, "");
+  await sdks[1].putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
+  for (const sdk of sdks) await change(sdk, { kind: "put", Key: "first", sizeBytes: 70_000 }, -1);
 
-    const pauses = fc.sample(fc.nat(CHANGES - 1), { seed: SEED, numRuns: MOMENTS, unbiased: true });
-    const momentsMs: number[] = [];
-    for (const [index, one] of fc.sample(CHANGE, { seed: SEED, numRuns: CHANGES, unbiased: true }).entries()) {
-      await Promise.all(sdks.map((sdk) => change(sdk, one, index)));
-      if (!pauses.includes(index)) continue;
-      // The servers date a write differently, so none may be under way at the moment.
-      momentsMs.push(Math.ceil((Date.now() + 20) / 1000) * 1000);
-      await Bun.sleep(momentsMs.at(-1) + 20 - Date.now());
-    }
-    for (const sdk of sdks) await sdk.deleteObject({ Bucket, Key: "first" });
+  const pauses = fc.sample(fc.nat(CHANGES - 1), { seed: SEED, numRuns: MOMENTS, unbiased: true });
+  const momentsMs: number[] = [];
+  for (const [index, one] of fc.sample(CHANGE, { seed: SEED, numRuns: CHANGES, unbiased: true }).entries()) {
+    await Promise.all(sdks.map((sdk) => change(sdk, one, index)));
+    if (!pauses.includes(index)) continue;
+    // The servers date a write differently, so none may be under way at the moment.
+    momentsMs.push(Math.ceil((Date.now() + 20) / 1000) * 1000);
+    await Bun.sleep(momentsMs.at(-1) + 20 - Date.now());
+  }
+  for (const sdk of sdks) await sdk.deleteObject({ Bucket, Key: "first" });
 
-    for (const [index, atMs] of momentsMs.entries()) {
-      // With encoded keys, rclone misorders versions and delete markers, and then lists some keys twice.
-      const expected = await readByRclone(
-        minio,
-        Bucket,
-        "--s3-list-url-encode=false",
-        `--s3-version-at=${new Date(atMs).toISOString()}`,
-      );
-      expect(expected.listed).toContainEqual(expect.stringMatching(/^first 70000 \w{32} change -1$/));
-      const paging = ["--s3-list-chunk=2", `--s3-list-version=${1 + (index % 2)}`, ...(index < 3 ? ["--disable=ListR"] : [])];
-      const found = await readByRclone(qdfs.gateway, viewName({ bucket: Bucket, atMs }), ...paging);
-      expect(found, `QDFS_SEED=${SEED}`).toEqual(expected);
-    }
-  },
-  600_000,
-);
+  for (const [index, atMs] of momentsMs.entries()) {
+    // With encoded keys, rclone misorders versions and delete markers, and then lists some keys twice.
+    const expected = await readByRclone(
+      minio,
+      Bucket,
+      "--s3-list-url-encode=false",
+      `--s3-version-at=${new Date(atMs).toISOString()}`,
+    );
+    expect(expected.listed).toContainEqual(expect.stringMatching(/^first 70000 \w{32} change -1$/));
+    const paging = ["--s3-list-chunk=2", `--s3-list-version=${1 + (index % 2)}`, ...(index < 3 ? ["--disable=ListR"] : [])];
+    const found = await readByRclone(qdfs.gateway, viewName({ bucket: Bucket, atMs }), ...paging);
+    expect(found, `QDFS_SEED=${SEED}`).toEqual(expected);
+  }
+});
