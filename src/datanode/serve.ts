@@ -105,6 +105,7 @@ export interface ServedDataNode {
  * node waits until it is admitted.
  * @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE, ADDRESS_IN_USE, WRONG_CLUSTER, NOT_ALLOWED, STORAGE_FULL
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it connects many optional parts
 export async function serveDataNode(options: DataNodeOptions): Promise<ServedDataNode> {
   const { runtime } = options;
   const undo: (() => unknown)[] = [];

@@ -247,6 +247,7 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
   });
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each alarm
 function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
   const { liveness, nowMs, logAlarm, elsewhere, formatWaiting, formatRefusal } = input;
   const known = liveness(node.number);

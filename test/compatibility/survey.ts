@@ -67,6 +67,7 @@ function surveyProto({ proto }: Surface, root: string): string[] {
   for (const file of new Bun.Glob("proto/**/*.proto").scanSync({ cwd: root, absolute: true }))
     protobuf.parse(readFileSync(file, "utf8"), all, { keepCase: true });
   const calls: string[] = [];
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each kind of definition
   const visit = (part: protobuf.ReflectionObject): void => {
     const name = part.fullName.slice(1);
     if (part instanceof protobuf.Enum)

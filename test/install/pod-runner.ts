@@ -111,6 +111,7 @@ export class PodRunner implements AsyncDisposable {
     this.#names = names;
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it follows the whole life of a pod
   async #runPod(pod): Promise<void> {
     const { name, uid } = pod.metadata;
     const path = `${this.#base}/pods/${name}`;

@@ -95,6 +95,7 @@ export class CompletionCommand extends ClientCommand {
   }
 
   /** The completions of `word`, given the words before it. If there are none, the shell offers local files. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each kind of argument
   async #candidates(before: readonly string[], word: string): Promise<readonly string[]> {
     const { verbs } = this.context;
     const [name, ...words] = before;

@@ -34,6 +34,7 @@ export interface ProvisioningExport {
 }
 
 /** @throws BucketError ServiceUnavailable; QdfsError ACCESS_DENIED */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it prints many optional fields
 export async function exportStore(client: Client, runtime: Runtime): Promise<ProvisioningExport> {
   const [buckets, users] = await Promise.all([readBuckets(client, runtime), readUsers(client, runtime)]);
   const warnings: string[] = [];

@@ -69,6 +69,7 @@ export interface Front {
 /**
  * The front end that the flags ask for, or undefined for none. `port` is the SuperNode's. @throws QdfsError BAD_USAGE, LOCAL_FILE
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
 export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>, port: number): WantedFront | undefined {
   const { host, consolePort } = flags;
   if (host !== undefined) validateHost(host);

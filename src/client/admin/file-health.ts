@@ -164,6 +164,7 @@ export async function storesOf(
     const asked = confirmsOf(map, path, version).flatMap(({ node, confirm }) =>
       (!hasFeature(map, "erasureCoding") ? [confirm] : withStripes(confirm)).map((part) => ({ node, confirm: part })),
     );
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it counts each kind of answer
     await forEachConcurrently(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
       const isAsked = live?.has(node) ?? true;
       const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_TIMEOUT_MS)) : undefined;

@@ -170,6 +170,7 @@ async function getChunk(
 const ROUNDS_BEFORE_REPORT = 3;
 
 /** Fetches one valid copy from any replica. Unreachable replicas are retried until the client's retry timeout. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
 async function fetchChunk(
   ports: DownloadPorts,
   wanted: ChunkToGet,

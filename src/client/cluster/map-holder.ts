@@ -392,6 +392,7 @@ export class MapHolder {
    * Asks `first` at once, and `others` if none of them answers soon. Returns true once a map was accepted: the first one, or, if
    * we already have a map, the first newer one.
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it handles the answers of several servers at once
   async #askAll(
     first: readonly string[],
     others: () => Promise<readonly string[]>,

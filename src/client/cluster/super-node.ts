@@ -87,6 +87,7 @@ export class SuperNodes {
    * @throws QdfsError CLUSTER_UNREACHABLE if no SuperNode answers in time; ACCESS_DENIED if one has other keys than our cluster;
    * or the error that a SuperNode answered
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
   async call<Answer>(ask: Ask<Answer>, options: CallOptions<Answer> = {}): Promise<Answer> {
     const { clock, random } = this.#runtime;
     const { reachMs } = options;

@@ -183,6 +183,7 @@ class Mutating {
     }
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of event
   async #loop(): Promise<MutationDone> {
     if (this.#mutation.signal?.aborted) throw this.#ended("INTERRUPTED", "interrupted");
     let waitMs = await this.#send();

@@ -66,6 +66,7 @@ export interface HeadRead {
  * The file's head, linearizable. If a replica refuses our map as stale, fetches a newer one and starts again.
  * @throws QdfsError QUORUM_UNAVAILABLE with the counts, CLUSTER_WAITING
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
 export async function readStrong(ports: ReadPorts, request: ReadRequest): Promise<HeadRead> {
   const { holder, router, runtime } = ports;
   const { clock, timers } = runtime;

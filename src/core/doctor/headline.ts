@@ -33,6 +33,7 @@ export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
 }
 
 /** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it chooses one of many messages
 export function headline(
   map: ObservedMap,
   up: ReadonlySet<NodeNumber>,

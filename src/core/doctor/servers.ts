@@ -38,6 +38,7 @@ export function serverFindings(observations: Observations): readonly DoctorFindi
   ];
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each finding
 function nodeFindings(
   observations: Observations,
   number: NodeNumber,

@@ -74,6 +74,7 @@ export class RangeDigests {
    * Returns as many ranges as fit into an answer. Stops after COMPARE_LOOK_MAX names or COMPARE_ANSWER_MS.
    * @throws QdfsError CONFIGURATION_STALE: the peer has another map
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: an answer can end at several limits
   async answer(asked: Compare): Promise<Compared> {
     this.#checkMap(asked);
     const { clock } = this.#parts.runtime;

@@ -66,6 +66,7 @@ export async function readXml(payload: Payload, ifEmpty?: XmlNode): Promise<XmlN
 }
 
 /** The root element. Document types and custom entities are refused. @throws S3Error MalformedXML */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each kind of token
 export function parseXml(text: string): XmlNode {
   const document = new XmlNode("");
   const open = [document];

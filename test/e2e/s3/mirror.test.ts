@@ -90,7 +90,8 @@ function spawn(stack: AsyncDisposableStack, args: readonly string[], env) {
   return stack.use(spawnServer([builtBinary(), ...args], { env, onLine }));
 }
 
-for (const [name, startSource] of Object.entries(SOURCES))
+for (const [name, startSource] of Object.entries(SOURCES)) {
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
   test.if(LONG)(`every write to ${name} before the shown time is at the copy, despite kills and a cut link`, async () => {
     await using stack = new AsyncDisposableStack();
     const source = await startSource(stack);
@@ -178,6 +179,7 @@ for (const [name, startSource] of Object.entries(SOURCES))
     // Being a source raises no store level, so its servers can still go back to the last release.
     if (source.cluster) expect((await source.cluster.status()).storeLevel).toBeLessThan(2);
   });
+}
 
 test.if(LONG)(
   "a server with --mirror shows the age everywhere, refuses writes, stops for an emptied source, and fails over",

@@ -66,6 +66,7 @@ function factsIn(answer: string, request: string): string[] {
   return marks.filter((mark) => !(mark.startsWith("name") && request.includes(mark)));
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it tries every combination
 test("a user learns more than through S3 only about the hidden versions of files that it may delete", async () => {
   await using served = await SharedConsole.start("open");
   const users = POLICIES.map((statements, index) => userWith(`user-${index}`, ...statements));

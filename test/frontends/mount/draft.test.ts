@@ -72,6 +72,7 @@ test("drafts that share a tiny spool hold what was written to them, while they e
     const below = (count) => Math.floor(runtime.random.unit() * count);
     const same = (actual, expected) => expect(actual.toString("hex"), `seed ${seed}`).toBe(expected.toString("hex"));
     const reads = [];
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
     const edit = async (path) => {
       let [draft, model, base] = [new Draft(ports, path), Buffer.alloc(0), undefined];
       for (let step = 0; step < 60; step += 1) {

@@ -73,6 +73,7 @@ export function trueHistory(shape: Shape): fc.Arbitrary<RecordedOperation[]> {
 
 function play(events: readonly Event[]): RecordedOperation[] {
   const register = new Register();
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it generates each kind of operation
   return events.map(({ wish, before, after, fate, client, erased }, index) => {
     if (erased && register.isRemoved) register.erase();
     const moment = 10 * index;

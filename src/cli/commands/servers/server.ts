@@ -111,6 +111,7 @@ export class MinioServerCommand extends UpCommand {
   override readonly nodes = clusterOptions.nodes(DEFAULTS.server);
   override readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.server);
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   override async run(output: Output): Promise<Exit> {
     const minio = minioSettingsOf(process.env);
     const s3 = parseListenAddress(this.address ?? minio.address, "--address");

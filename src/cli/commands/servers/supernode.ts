@@ -186,6 +186,7 @@ export class SuperNodeCommand extends ServerCommand {
   readonly lostNode = Option.Array("--lost-node", { hidden: true });
   readonly moved = Option.Array("--moved", { hidden: true });
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   override async run(output: Output): Promise<Exit> {
     applyMemory(this.memory, "supernode", { supernode: 1 }, output);
     const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum, REPLICAS_DEFAULT);

@@ -50,6 +50,7 @@ export class ViewListing {
   }
 
   /** @throws BucketError ServiceUnavailable */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: a page can end at several limits
   async page(marker: string, limit: number): Promise<Page> {
     const { prefix, delimiter, groupOf } = this.#query;
     const entries: NameEntry[] = [];

@@ -122,6 +122,7 @@ export async function runMirrors(
     }
   };
   /** Repeats `work` until it returns true. The same failure is reported only once in a row. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop also reports its failures
   const repeat = async (bucket: string | undefined, pauseMs: number, work: () => Promise<boolean>): Promise<void> => {
     for (let said = "", waitMs = pauseMs; !signal.aborted; await pause(runtime.timers, waitMs, signal)) {
       const beganMs = runtime.clock.monotonicMs();

@@ -69,6 +69,7 @@ export class ClusterTasks {
    * Resolves after `stop`. `onOpen` is called once the machine may serve S3, and again after that.
    * @throws QdfsError DISK_REFUSED: the machine has left the cluster
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this polling loop handles each kind of failure
   async run(onOpen: () => void): Promise<void> {
     const { state, servers } = this.#member;
     const startedMs = performance.now();

@@ -82,6 +82,7 @@ export function leftovers(view: DiskView, paths: readonly Path[]): string | unde
  * Describes the first missing or damaged copy of data that a head names. Undefined if every replica of every file holds the
  * inline bytes of all kept versions, and every store all their chunks. Faults always leave a good copy of each (faults.ts).
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it checks each version at each replica
 export function notWhole(view: DiskView, paths: readonly Path[]): string | undefined {
   const { map } = view;
   for (const path of paths) {

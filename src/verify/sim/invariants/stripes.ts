@@ -86,6 +86,7 @@ export class StripeInvariants {
     if (writes.map !== undefined) for (const row of stripes.values()) this.#checkHolders(disk, row);
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it checks each possible change of a stripe
   #recorded(disk: Disk, before: StripeRow | undefined, now: StripeRow): void {
     const { chunk, stripe, hasCopy } = now;
     const held = stripe.holders.filter((node) => node !== NO_HOLDER).length;

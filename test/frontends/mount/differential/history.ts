@@ -76,6 +76,7 @@ export class History {
     }
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each system call
   #follow(id: string, call: string, args: string[], result: number): void {
     const { fds, mappings } = this.#processes.get(id);
     const open = fds.get(args[0])?.open;

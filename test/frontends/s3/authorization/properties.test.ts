@@ -163,6 +163,7 @@ async function explore(seed, { rounds, callersPerRound }) {
   const scene = { bucket, source: await world.putObject(bucket, "secret"), object: await world.putObject(bucket, "public") };
   const [violations, verdicts] = [[], new Set()];
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
   async function round(name, isOpen) {
     const { route } = OPERATIONS[name];
     const used = draw(fc.subarray(INPUTS.filter(({ usedBy }) => usedBy.test(name))));
@@ -194,6 +195,7 @@ async function explore(seed, { rounds, callersPerRound }) {
         const effects = { ofBucket: evaluate(ofBucket, asked), ofCaller: own, resource: asked.resource };
         return !NEVER_GRANTED.includes(asked.action) && effects.ofBucket !== "Deny" && caller.allows(effects);
       };
+      // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
       const attempt = async (inputs, inUrl) => {
         if (route.includes("uploadId")) scene.uploadId ??= await world.beginUpload(bucket, scene.object.key);
         const [request, rights] = [requestOf(name, inputs, scene, inUrl), rightsNow()];

@@ -10,7 +10,8 @@ const STEPS = 150;
 const { MIRROR_SEED } = process.env;
 const SEEDS = MIRROR_SEED ? [Number(MIRROR_SEED)] : Array.from({ length: LONG ? 100 : 1 }, (_, index) => index + 1);
 
-for (const seed of SEEDS)
+for (const seed of SEEDS) {
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
   test(`every write before the shown time is at the copy, or a later one of its key (MIRROR_SEED=${seed})`, async () => {
     const [hasVersions, hasFeed] = [seed % 2 === 1, seed % 4 < 2];
     const site = await openSite({ hasVersions, hasFeed, seed });
@@ -72,3 +73,4 @@ for (const seed of SEEDS)
     expect([await site.differences(), mirror.outcome, site.cluster.fatal]).toEqual([{}, undefined, []]);
     expect(shownTimes.size).toBeGreaterThan(3);
   });
+}

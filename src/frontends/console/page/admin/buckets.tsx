@@ -51,6 +51,7 @@ export function Buckets() {
             </tr>
           </thead>
           <tbody>
+            {/* biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the markup has many optional parts */}
             {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs, everybody }) => {
               const { count, kept } = counts.get(name) ?? {};
               // A user that may list only some folders can see neither the bucket's size nor its settings.

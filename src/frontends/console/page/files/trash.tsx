@@ -37,6 +37,7 @@ function keyOf({ path, version }: TrashEntry): string {
   return `${version}${path}`;
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the markup has many optional parts
 export function Trash({ path }: { readonly path: string }) {
   const [shown, show] = useState(SHOWN_STEP);
   const [open, setOpen] = useState<"restore" | "purge">();
