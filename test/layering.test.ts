@@ -282,6 +282,7 @@ describe("what a DataNode should hold", () => {
     expect(files.map(({ file }) => file).sort()).toEqual([
       "src/datanode/chunks/shard-holders.ts", // shards, which no head names
       "src/datanode/reconciler/chunk-repair.ts",
+      "src/datanode/reconciler/chunk-sources.ts",
       "src/datanode/reconciler/reconciler.ts",
     ]);
     const stores = /\.putChunk\(|\.write\([^;]*\b(chunks|accepts)\s*[:,}]/;

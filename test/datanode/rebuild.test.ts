@@ -4,13 +4,14 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { setProcessMemory } from "../../src/core/base/memory/memory-budget.ts";
+import { isRebuild } from "../../src/core/cluster/map/rebuild.ts";
 import { MIB } from "../../src/core/limits.ts";
 import { LeaveStep, NodeState, Standing } from "../../src/core/wire/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
 import { RebuildWindow } from "../../src/datanode/migration/rebuild-window.ts";
-import { isRebuild } from "../../src/core/cluster/map/rebuild.ts";
+import { ChunkRepair } from "../../src/datanode/reconciler/chunk-repair.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -59,7 +60,7 @@ async function migrate(step: LeaveStep, writeMs = 100) {
 
 test.each([
   ["a rebuild stores 64 chunks at a time, so that they share flushes", LeaveStep.REMOVE_DEAD, 100, 64],
-  ["a rebuild stores 8 chunks at a time on a disk that cannot keep up", LeaveStep.REMOVE_DEAD, 1_100, 8],
+  ["a rebuild stores at most 16 chunks at a time on a disk that cannot keep up", LeaveStep.REMOVE_DEAD, 2_100, 16],
   ["a rebalancing stores 8 chunks at a time", LeaveStep.DRAIN, 100, 8],
 ])("%s", async (_, step, writeMs, expected) => {
   const [bytes, file] = [spyOn(MigrationThrottle.prototype, "bytes"), spyOn(MigrationThrottle.prototype, "file")];
@@ -75,6 +76,43 @@ test("a rebuild fetches no more chunks than fit into the memory budget", async (
   const { writes, finish } = await migrate(LeaveStep.REMOVE_DEAD);
   finish();
   expect(writes.most).toBe(4);
+});
+
+test.each([
+  [4 * MIB, { first: 2, second: 2, own: 2 }],
+  [4096, { first: 8, second: 8, own: 16 }],
+])("chunks of %d bytes are read from both replicas, and only small ones form long queues at the disks", (sizeBytes, expected) => {
+  const runtime = new FakeRuntime();
+  const bytes = new Uint8Array(sizeBytes);
+  const [queued, longest] = [0, 1].map(() => ({ first: 0, second: 0, own: 0 }));
+  const use = async (disk: string) => {
+    queued[disk] += 1;
+    longest[disk] = Math.max(longest[disk], queued[disk]);
+    await sleep(runtime.timers, 10);
+    queued[disk] -= 1;
+    return bytes;
+  };
+  const putChunk = mock(async (_chunk, _owner, body) => {
+    for await (const _ of body) await use("own");
+  });
+  const nodes = Object.keys(queued).map((http, at) => ({ number: at + 1, http }));
+  const repair = new ChunkRepair({
+    runtime,
+    workers: new Workers({ runtime }),
+    maps: { self: 3, map: { nodes, partitions: [{ sets: [{ nodes: [1, 2, 3] }] }], policy: { chunkSizeBytes: 4 * MIB } } },
+    peers: { inOrder: (all: number[]) => [...all], doubtful: () => false },
+    bulk: { getChunk: use },
+    repairSpace: { requireAny: mock(), use: (_bytes, _kind, write) => write() },
+    stripes: { steps: { takeOver: () => "copy" } },
+    chunks: { putChunk, stays: mock(), rowOf: mock(), shareOne: mock(), held: () => [], bad: { has: mock(), onNeeded: mock() } },
+  });
+  const checksum = checksumOf(bytes);
+  for (const count of [1, 16]) {
+    for (let index = 0; index < count; index++) void repair.take({ chunk: `00000000000000ff-${index}`, owner: "/a", checksum });
+    runtime.advance(1_000);
+  }
+  expect(putChunk).toHaveBeenCalledTimes(17);
+  expect(longest).toEqual(expected);
 });
 
 test.each(["the new DataNode", "all DataNodes"])("a rebuild survives repeated power cuts of %s", async (whom) => {
@@ -126,16 +164,18 @@ test("a rebuild overtakes a long rebalancing, which continues afterwards", () =>
 });
 
 test("rebuilds begin while rebalancings fill the limit of changing partitions", async () => {
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 6, partitions: 16, changingMax: 1 });
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 5, partitions: 4, changingMax: 1 });
   const { order } = PartitionMigration.prototype;
   const isRebuilt = ({ partition }) => isRebuild(cluster.map, cluster.map.partitions[partition]);
   const stalled = spyOn(PartitionMigration.prototype, "order").mockImplementation(function (of) {
     return order.call(this, of.filter(isRebuilt));
   });
-  const leave = (node: number, step: LeaveStep) => cluster.until(cluster.superNode.leave({ node, step, dryRun: false, acceptLoss: false }));
+  const leave = (node: number, step: LeaveStep) =>
+    cluster.until(cluster.superNode.leave({ node, step, dryRun: false, acceptLoss: false }));
   const eventually = (holds: () => boolean) => expect(cluster.runtime.advanceUntil(holds, 300_000)).toBe(true);
   const changing = () => cluster.map.partitions.filter(({ sets }) => sets.length > 1);
-  const uses = (node: number, partitions = cluster.map.partitions) => partitions.some(({ sets }) => sets.some(({ nodes }) => nodes.includes(node)));
+  const uses = (node: number, partitions = cluster.map.partitions) =>
+    partitions.some(({ sets }) => sets.some(({ nodes }) => nodes.includes(node)));
   await leave(1, LeaveStep.DRAIN);
   eventually(() => changing().length > 0);
   const rebalancings = changing();
@@ -160,5 +200,5 @@ test("the window of a rebuild shrinks when chunks become slow, and chunks that w
     for (let count = 0; count < 100; count++) window.record(tookMs, sizeBytes);
     return window.size;
   };
-  expect([sizeAfter(1, 0), sizeAfter(100, MIB), sizeAfter(5_000, 0)]).toEqual([8, 64, 8]);
+  expect([sizeAfter(1, 0), sizeAfter(100, MIB), sizeAfter(5_000, 0)]).toEqual([16, 64, 8]);
 });

@@ -1,16 +1,18 @@
 /** Adapts the concurrency of a rebuild to the disks and the network. */
 
 const CHUNKS_IN_FLIGHT_MIN = 8;
+/** Enough to download, write and flush different chunks at the same time. */
+const CHUNKS_IN_FLIGHT_FIRST = 16;
 const CHUNKS_IN_FLIGHT_MAX = 64;
-/** A chunk that takes longer than this has waited in a queue. It is far below the timeout of a transfer, CHUNK_STALL_MS. */
-const CHUNK_TARGET_MS = 1_000;
+/** A chunk that takes longer than this has waited in a queue. It is far below the timeout of its request, TAKE_MS. */
+const CHUNK_TARGET_MS = 2_000;
 
 /**
  * The number of chunks that a rebuild fetches at a time. Chunks that arrive together share their flushes. But on a slow link or
- * disk, many large transfers would all time out, so the window grows only while chunks arrive quickly.
+ * disk, the requests for many large chunks would time out, so the window grows only while chunks arrive quickly.
  */
 export class RebuildWindow {
-  #size = CHUNKS_IN_FLIGHT_MIN;
+  #size = CHUNKS_IN_FLIGHT_FIRST;
 
   get size(): number {
     return this.#size;

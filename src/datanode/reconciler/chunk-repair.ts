@@ -10,7 +10,7 @@ import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
-import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
@@ -32,13 +32,14 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Stripes } from "../stripes/stripes.ts";
+import { ChunkSources } from "./chunk-sources.ts";
 
 /** The number of chunks that a DataNode repairs at a time. It is low, so that repairs leave room for clients. */
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
 /** The total size of the missing chunks that are fetched at a time. A larger chunk is fetched alone. */
 const FETCHED_BYTES_MAX = 256 * MIB;
-/** A replica whose transfer has timed out is asked last for this long. If its disk hangs, it still answers everything else. */
-const ASKED_LAST_MS = 10 * 60_000;
+/** How much of that is written at a time. Every flush, including those for clients, waits behind the queued writes. */
+const WRITTEN_BYTES_MAX = 8 * MIB;
 
 export interface ChunkRepairParts {
   readonly repairSpace: RepairSpace;
@@ -64,11 +65,13 @@ export class ChunkRepair {
   readonly #queue: WorkQueue<ChunkId>;
   /** The fetches in progress. A repeated request waits for the running fetch, and starts its own only if that finds no copy. */
   readonly #taking = new Map<ChunkId, Promise<Taken>>();
-  readonly #askedLastUntilMs = new Map<NodeNumber, number>();
+  readonly #sources: ChunkSources;
   readonly #memory = new Semaphore(budgeted("receivedChunks", FETCHED_BYTES_MAX));
+  readonly #writes = new Semaphore(WRITTEN_BYTES_MAX);
 
   constructor(parts: ChunkRepairParts) {
     this.#parts = parts;
+    this.#sources = new ChunkSources(parts);
     this.#queue = new WorkQueue(parts.workers, {
       name: "chunk-repair",
       unit: "chunks",
@@ -150,28 +153,24 @@ export class ChunkRepair {
   }
 
   /**
-   * A verified copy from another replica, the quickest first, or else from this replica's own stripe. Replicas with a damaged
+   * A verified copy from another replica, or else from this replica's own stripe. Replicas with a damaged
    * copy are told about it. `lost`: all replicas answered, and none has an intact copy.
    */
   async #fetch({ chunk, checksum }: Pick<ChunkAt, "chunk" | "checksum">): Promise<Uint8Array | "lost" | "unknown"> {
-    const { bulk, holders, maps, peers, runtime, store } = this.#parts;
+    const { bulk, holders, maps, store } = this.#parts;
     const { map, self } = maps;
     const others = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).filter((node) => node !== self);
     let answers = 0;
-    const nowMs = runtime.clock.monotonicMs();
-    const rank = (node: NodeNumber): number =>
-      peers.doubtful(node) ? Number.MAX_VALUE : Math.max(nowMs, this.#askedLastUntilMs.get(node) ?? 0);
-    for (const node of peers.inOrder(others).sort((a, b) => rank(a) - rank(b))) {
+    for (const node of this.#sources.inOrder(others)) {
       const { http } = nodeOf(map, node);
       try {
-        const bytes = await bulk.getChunk(http, chunk);
+        const bytes = await this.#sources.download(node, chunk);
         if (checksumOf(bytes) === checksum) return bytes;
         answers += 1;
         bulk.reportChunk(http, chunk).catch(() => {});
       } catch (error) {
         const code = codeOf(error);
         if (code === undefined) throw error;
-        if (code === "NODE_SILENT") this.#askedLastUntilMs.set(node, runtime.clock.monotonicMs() + ASKED_LAST_MS);
         if (code === "NOT_FOUND" || code === "CORRUPT") answers += 1;
       }
     }
@@ -219,13 +218,25 @@ export class ChunkRepair {
   async #copy(wanted: ChunkAt): Promise<Taken> {
     const { chunks, repairSpace } = this.#parts;
     repairSpace.requireAny();
-    const bytes = await this.#fetch(wanted);
+    const bytes = await this.#sources.inTurn(() => this.#fetch(wanted));
     if (bytes === "unknown") return "unavailable";
     if (bytes === "lost") return "lost";
     if (await chunks.shareOne(wanted)) return "held"; // it has arrived for another owner meanwhile
     if (chunks.held(wanted.chunk).length > 0) return "unavailable"; // a client has stored something else under this name
-    await repairSpace.use(bytes.length, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, once(bytes), wanted.checksum));
+    const body = this.#bodyInTurn(bytes);
+    await repairSpace.use(bytes.length, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, body, wanted.checksum));
     return { sizeBytes: bytes.length };
+  }
+
+  /** A body that waits for its turn to be written. The turn ends before the flush, which many chunks should share. */
+  async *#bodyInTurn(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined> {
+    const sizeBytes = bytes.length;
+    await this.#writes.wait(sizeBytes);
+    try {
+      yield bytes;
+    } finally {
+      this.#writes.give(sizeBytes);
+    }
   }
 
   /**
