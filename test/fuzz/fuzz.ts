@@ -71,7 +71,7 @@ function replay(file: string, name: string, seed: number, counterexample: string
   const long = `${LONG ? "QDFS_LONG=1 " : ""}${SECONDS ? `QDFS_FUZZ_SECONDS=${SECONDS} ` : ""}`;
   const path = counterexample === null ? "" : `QDFS_FUZZ_PATH=${counterexample} `;
   const where = relative(resolve(import.meta.dir, "../.."), file);
-  return `${long}QDFS_FUZZ_SEED=${seed} ${path}bun test ${where} -t ${JSON.stringify(name.replace(/[()[\]{}.*+?^$|\\]/g, "."))}`;
+  return `${long}QDFS_FUZZ_SEED=${seed} ${path}bun test --timeout 600000 ${where} -t ${JSON.stringify(name.replace(/[()[\]{}.*+?^$|\\]/g, "."))}`;
 }
 
 export type Outcome<T> = { readonly value: T } | { readonly code: ErrorCode };

@@ -1,6 +1,6 @@
 /** `qdfs bench --check` and `qdfs check` judge real runs, on a healthy cluster and on one whose DataNodes die and freeze. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
@@ -8,7 +8,7 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import type { Judgement } from "../../../src/verify/check/judge.ts";
-import { countChanges, fails, scratch, startCluster } from "../../support/harness.ts";
+import { countChanges, fails, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 let cluster: LocalCluster;
@@ -46,16 +46,22 @@ test("`qdfs check` judges the history in the same way, and shows the violation a
   using dir = scratch();
   const file = join(dir.path, "history");
   const load = ["--mix", "balanced", "--clients", "4", "--files", "5", "--duration", "1s"];
-  const { check } = await checked(...load, "--history", file);
+  // On a busy machine, a run may end before any get of a file that was replaced.
+  const { check, history, last } = await until(async () => {
+    rmSync(file, { force: true });
+    const { check } = await checked(...load, "--history", file);
+    const history = readFileSync(file, "utf8")
+      .trim()
+      .split("\n")
+      .map((line): RecordedOperation => JSON.parse(line));
+    const [last] = history.filter(({ kind }) => kind === "get").sort((a, b) => (b.version ?? 0) - (a.version ?? 0));
+    const isBefore = (put: RecordedOperation) =>
+      put.kind === "put" && put.path === last?.path && put.version > 1 && put.outcome === "ok" && put.returnNs < last.callNs;
+    return history.some(isBefore) && { check, history, last };
+  }, "a get follows a replacement");
   const [judged] = await cluster.rows<Judgement>(["check", file]);
   expect(judged).toEqual(expect.objectContaining({ verdict: "ok", operationsChecked: check?.operationsChecked, files: 5 }));
 
-  const history = readFileSync(file, "utf8")
-    .trim()
-    .split("\n")
-    .map((line): RecordedOperation => JSON.parse(line));
-  // On a busy machine, the last get may be of a file that nobody has replaced yet, so that its first version would not be stale.
-  const [last] = history.filter(({ kind }) => kind === "get").sort((a, b) => (b.version ?? 0) - (a.version ?? 0));
   const first = history.find(({ kind, path }) => kind === "put" && path === last?.path);
   const stale = history.map((operation) =>
     operation === last ? { ...operation, version: first?.version, valueId: first?.valueId } : operation,

@@ -4,15 +4,13 @@
  * QDFS_LONG=1 runs thirty variants from QDFS_SEED on. QDFS_VARIANT=N runs variant N alone, with the same mistake and the same
  * faults. The timing of the processes may differ.
  */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
 import { play, type Variant, variantOf } from "../disk-copies.ts";
-
-setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const { QDFS_VARIANT } = process.env;
 const VARIANTS = 30;

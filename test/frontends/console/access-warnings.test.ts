@@ -1,5 +1,5 @@
 /** What the console and the commands say before a move, and about a bucket that strangers can change. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { MoveWarnings, warnUnlessOnlyReadable } from "../../../src/cli/output/access-warnings.ts";
 import type { Output } from "../../../src/cli/output/output.ts";
@@ -8,6 +8,7 @@ import { NO_REACH } from "../../../src/core/views/reach.ts";
 import { setGrant } from "../../../src/frontends/console/access/grant-changes.ts";
 import { UNCHECKED_USERS } from "../../../src/frontends/iam/reach/audience.ts";
 import { publicWrites } from "../../../src/frontends/iam/reach/public.ts";
+import { processTimers } from "../../../src/host/supervisor/time-limit.ts";
 import { patientClient } from "../../support/patient-client.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 
@@ -67,6 +68,7 @@ test.concurrent("a move that changes nobody's access has no warning", async () =
 });
 
 test.concurrent("mv tells an administrator about tokens, and a writer what it could not check", async () => {
+  using _noDeadline = spyOn(processTimers, "after").mockReturnValue(() => {});
   const { client } = served.s3;
   const tokenFor = (name: string, path: string) =>
     newToken(client, [served.address], { name, role: "writer", prefixes: [path], untilMs: 0 });

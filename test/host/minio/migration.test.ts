@@ -1,6 +1,6 @@
 /** The rules of a move out of a MinIO directory, with a cluster in this process. */
 
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
@@ -21,7 +21,6 @@ import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { keyOf, send, statusOf } from "./requests.ts";
 import { hashesIn, MinioWriter, policyOf, statement, TIME_MS, uuid, VERSIONED } from "./writer.ts";
 
-setDefaultTimeout(300_000);
 const newDir = temporaryDirs();
 const FLAGS = { ignoreMinio: false, removeMinio: false };
 const LARGE = Buffer.alloc(200_000, "large");

@@ -1,5 +1,5 @@
 /** fsx changes one file at random in every way that the kernel has, and compares each read with what it expects. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../../../src/core/limits.ts";
@@ -8,8 +8,6 @@ import { PATIENCE_MS, scratch } from "../../../support/harness.ts";
 import { SEED } from "../../../support/seed.ts";
 import { startTwoMounts, type TwoMounts } from "../two-mounts.ts";
 import { canRun } from "./install.ts";
-
-setDefaultTimeout(PATIENCE_MS);
 
 /** `invalidate` and `posix_fadvise` drop the kernel's pages, so that reads reach the mount. */
 const WEIGHTS = `read = 10
