@@ -3,6 +3,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { once } from "../../src/core/base/bytes.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { partsOfId } from "../../src/core/wire/extents.ts";
+import { ChunkStore } from "../../src/datanode/chunks/chunk-store.ts";
 import { idle, overlap, pause } from "../support/overlap.ts";
 import { codeFrom, refusalOf } from "../support/refusal.ts";
 import { after, BYTES, CHUNK, Cluster, failNextRead, OTHER_BYTES, ROW } from "./stripes/scripted-cluster.ts";
@@ -124,6 +125,12 @@ describe("a chunk is not confirmed", () => {
     expect(refusalOf(() => chunks.missing({ ...CONFIRM, configurations: [2] }))).toBe("CONFIGURATION_STALE");
     await chunks.doom([ROW]);
     expect(chunks.missing(CONFIRM)).toEqual([0]);
+  });
+
+  test("if it was marked for deletion before a restart", async () => {
+    const node = await withCopy();
+    await node.chunks.doom([ROW]);
+    expect(new ChunkStore(node).missing(CONFIRM)).toEqual([0]);
   });
 
   test("if its copy is bad, even after a deletion was begun and cancelled", async () => {

@@ -79,6 +79,13 @@ describe("a holder", () => {
     (await paused)();
   });
 
+  test("keeps an intact shard that has lost its row", async () => {
+    const holder = await withShard();
+    await holder.replica.write({ droppedShards: [SHARD] });
+    await holder.shards.adopt(SHARD);
+    await expectHeld(holder);
+  });
+
   test("does not treat a shard as a stray file if it has a row, or is being written", async () => {
     const holder = new Cluster().at(4);
     const remove = spyOn(holder.files, "remove");
@@ -302,6 +309,24 @@ describe("a writer's stripe", () => {
     const { replica } = await withWrittenShards();
     await record(replica);
     expect(await codeFrom(replica.stripeRecords.during([CHUNK], () => record(replica)))).toBe("CHUNKS_MISSING");
+  });
+
+  test("is refused if it has less parity than the map asks for", async () => {
+    const { replica } = await withWrittenShards();
+    replica.maps.map = withStorage({ directShards: true, m: 2, holders: [4, 5, 6, 7] });
+    const unplaced = { chunk: CHUNK, path: ROW.owner, stripe: { ...stripe, holders: [] } };
+    expect(await codeFrom(replica.writerStripes.record(unplaced))).toBe("CONFIGURATION_STALE");
+  });
+
+  test("takes the result of another replica's check only if that is current, and for the same holders", async () => {
+    const { cluster, replica } = await withWrittenShards();
+    const { writerStripes } = cluster.at(2);
+    await record(replica);
+    await replica.step();
+    expect(await writerStripes.check(CHUNK, stripe)).toEqual({ chunkDigest: STRIPE.digest });
+    expect(await writerStripes.check(CHUNK, { ...stripe, holders: [4, 5, 7] })).toBe("wait");
+    await replica.writerStripes.checkAgain(CHUNK);
+    expect(await writerStripes.check(CHUNK, stripe)).toBe("wait");
   });
 
   test("passes its check only if its shards give the chunk's checksum and digest", async () => {

@@ -3,16 +3,19 @@
 import { BACKUP_UNIT_TEST_BUGS } from "./planted-backup-bugs.ts";
 import type { UnitTestBug } from "./planted-bug.ts";
 import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
+import { CHUNK_BUGS } from "./planted-chunk-bugs.ts";
 import { CLAIM_UNIT_TEST_BUGS } from "./planted-claim-bugs.ts";
 import { CLOCK_UNIT_TEST_BUGS } from "./planted-clock-bugs.ts";
 import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
+import { DISK_BUGS } from "./planted-disk-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
+import { SHARD_BUGS } from "./planted-shard-bugs.ts";
 import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
@@ -599,6 +602,9 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...CLOCK_UNIT_TEST_BUGS,
   ...VOTING_UNIT_TEST_BUGS,
   ...STRIPE_UNIT_TEST_BUGS,
+  ...DISK_BUGS,
+  ...CHUNK_BUGS,
+  ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
   ...SYNC_UNIT_TEST_BUGS,
   ...MIRROR_UNIT_TEST_BUGS,
