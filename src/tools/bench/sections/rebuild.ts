@@ -45,10 +45,11 @@ export const recopy: Section<"rounds" | "mib"> = {
     const schedule = scheduleOf("recopy", { rounds, seconds: 0, quick });
     const rowOf = (title: string): Row => ({ title, rounds: schedule(title).rounds });
     const large = { code: undefined, disk: HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
-    const small = { ...large, lostBytes: large.lostBytes / 4, objectBytes: SMALL_BYTES };
+    const small = { ...large, objectBytes: SMALL_BYTES };
     const rebuilds = new Rebuilds(scratch);
     await rebuilds.measure(large, [rowOf("rebuild, MiB/s"), { ...rowOf("rebuild beside one reader, MiB/s"), hasReader: true }]);
-    await rebuilds.measure(small, [rowOf("rebuild of 200 KiB objects, MiB/s")]);
+    // This row is slow, and is there for its count of flushes.
+    await rebuilds.measure(small, [{ title: "one rebuild of 200 KiB objects, MiB/s", rounds: 1 }]);
     return [rebuilds.table()];
   },
 };
