@@ -258,6 +258,8 @@ test("a clock that is a year ahead removes no object, old version, deleted file 
   skip(HOUR_MS); // a tombstone is watched for an hour first
   for (const collector of ["tombstone-collector", "lifecycle"]) await run(collector);
   for (const directory of ["/c", "/deleted"])
-    expect(await each(async (path) => (await client.versions(directory + path)).length)).toEqual(PATHS.map(() => 2));
+    expect(await each(async (path) => (await client.versions(directory + path).catch(() => [])).length)).toEqual(
+      PATHS.map(() => 2),
+    );
   for (const upload of uploads) expect(await cluster.until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();
 });

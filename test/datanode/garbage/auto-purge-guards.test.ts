@@ -12,6 +12,7 @@ import { CandidateScan } from "../../../src/datanode/garbage/candidate-scan.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
 import { ExemptBuckets, purgeableVersions } from "../../../src/datanode/garbage/exemptions.ts";
 import { ReadTimes } from "../../../src/datanode/garbage/read-times.ts";
+import { ACCEPT_MS, RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
 import { ReclaimService } from "../../../src/datanode/garbage/reclaim-service.ts";
 import { UndeliveredChanges } from "../../../src/datanode/garbage/undelivered.ts";
 import { UnfinishedPuts } from "../../../src/datanode/garbage/unfinished-puts.ts";
@@ -209,4 +210,25 @@ test("a deleted file stays if its purge frees nothing, because a live or exempt 
   cluster.disk(1).files.bytesMax = 0;
   skip(MINUTE_MS);
   expect(await versions(...paths)).toEqual([[2, 1], [2, 1], [2]]);
+});
+
+test("a few small files stay in the trash of a full disk, even if the database is large", async () => {
+  const { cluster, until, putAndDelete, skip, versions } = await collectingCluster({ autoPurge: true });
+  await until(putAndDelete("/f"));
+  const { store, files } = cluster.disk(1);
+  const usage = { ...store.usage(), bytes: 100 * MIB };
+  using _ = spyOn(store, "usage").mockReturnValue(usage);
+  files.bytesMax = 0;
+  skip(MINUTE_MS);
+  expect(await versions("/f")).toEqual([[2, 1]]);
+});
+
+test("a confirmed put counts as finished only after the time for its proposal", () => {
+  const runtime = new FakeRuntime();
+  const puts = new RecentPuts(runtime.clock);
+  puts.note(UPLOAD, "confirmed");
+  runtime.advance(ACCEPT_MS - 1);
+  expect(puts.of(UPLOAD).stage).toBe("proposing");
+  runtime.advance(1);
+  expect(puts.of(UPLOAD).stage).toBe("finished");
 });

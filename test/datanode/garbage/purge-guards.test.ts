@@ -147,6 +147,7 @@ test.each([
   const puts = [slowPut("/ab/plain"), slowPut("/ab/resumable", { resumeKey: "key" })];
   await until(client.purge(prefix, options));
   expect(chunkFiles()).toHaveLength(3);
+  expect(await until(client.uploads.parts(upload, [1]))).toMatchObject([{ number: 1 }]);
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();
   for (const { finish } of puts) expect(await finish()).toBeUndefined();
   expect(await until(codeFrom(client.uploads.complete(upload, [part], {}, {})))).toBeUndefined();

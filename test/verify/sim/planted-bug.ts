@@ -25,10 +25,25 @@ export interface PlantedBug extends Mistake {
 export interface UnitTestBug extends Mistake {
   /** Path from the root of the repository. */
   readonly test: string;
+  /** A pattern for the names of the tests that find the mistake. Default: all tests of the file. */
+  readonly testName?: string;
 }
 
-/** The code that deletes or overwrites data on a user's behalf: backups, sync, the move from MinIO, and the mirror. */
-const DELETING_CODE = /^src\/(host|frontends\/s3\/mirror)\//;
+type DisabledGuard = readonly [wrong: string, find: string, replace: string, testName: string];
+
+/** Mistakes in one source file that one test file finds. Each is named after what is wrong. */
+export function disabledGuards(file: string, test: string, guards: readonly DisabledGuard[]): UnitTestBug[] {
+  return guards.map(([wrong, find, replace, testName]) => ({
+    name: wrong.replaceAll(/\W+/g, "-"),
+    wrong,
+    edits: [{ file, find, replace }],
+    test,
+    testName,
+  }));
+}
+
+/** The code that deletes or overwrites data: backups, sync, the move from MinIO, the mirror, and parts of the DataNode. */
+const DELETING_CODE = /^src\/(host|datanode\/(garbage|migration)|frontends\/s3\/mirror)\//;
 
 /** Whether a test of `npm test` must find the mistake. A long test is not enough there, because it gates no release. */
 export function needsDefaultTest({ edits }: Mistake): boolean {

@@ -6,14 +6,18 @@ import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
 import { CHUNK_BUGS } from "./planted-chunk-bugs.ts";
 import { CLAIM_UNIT_TEST_BUGS } from "./planted-claim-bugs.ts";
 import { CLOCK_UNIT_TEST_BUGS } from "./planted-clock-bugs.ts";
+import { COLLECTOR_GUARD_BUGS } from "./planted-collector-bugs.ts";
 import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { DISK_BUGS } from "./planted-disk-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
+import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
+import { MIGRATION_GUARD_BUGS } from "./planted-migration-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
+import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
 import { SHARD_BUGS } from "./planted-shard-bugs.ts";
 import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
@@ -611,4 +615,8 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...RANGE_UNIT_TEST_BUGS,
   ...DIRECT_UNIT_TEST_BUGS,
   ...COPY_UNIT_TEST_BUGS,
+  ...COLLECTOR_GUARD_BUGS,
+  ...PURGE_GUARD_BUGS,
+  ...LOW_DISK_GUARD_BUGS,
+  ...MIGRATION_GUARD_BUGS,
 ];

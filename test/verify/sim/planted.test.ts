@@ -37,6 +37,7 @@ async function forEachItem<T>(run: () => Promise<T>): Promise<T> {
 /** What the bug's test prints up to its first failure, without the names of tests and the lines of source. */
 async function failureOf(bug: UnitTestBug): Promise<string> {
   const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${bug.test}`];
+  if (bug.testName !== undefined) command.push("--test-name-pattern", bug.testName);
   const long = needsDefaultTest(bug) && { QDFS_LONG: "" };
   const env = {
     ...process.env,

@@ -1,0 +1,135 @@
+/** Each of these mistakes disables one condition before the deletions of the garbage collectors. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/garbage/tombstone-guards.test.ts", [
+    ["the trash lasts an hour", "writtenAtMs >= graceMs;", "writtenAtMs >= 0;", "seven days"],
+    ["a tombstone is not watched first", "if (watchedMs < watchMs", "if (Infinity < watchMs", "watched"],
+    ["a second deletion inherits the watch of the first", "watched?.operationId === operationId ?", "watched ?", "watched"],
+    [
+      "a live file is watched like a tombstone",
+      "this.#uploads.set(path, current.writtenAtMs); return;",
+      "this.#uploads.set(path, current.writtenAtMs);",
+      "seven days",
+    ],
+    ["a file expires like an upload", "if (isUpload(path)) this.#uploads", "this.#uploads", "a week"],
+    ["an upload expires at once", "< UPLOAD_KEPT_MS)", "< 0)", "a week"],
+    ["a newer tombstone is erased for a due one", "!sameBallot(accepted.ballot, ballot)", "false", "meanwhile"],
+    ["a re-created file loses its history", "isSame(newest) ?", "true ?", "meanwhile"],
+    [
+      "a file that is deleted again loses its history",
+      "&& sameOperation(current.operation, head.current.operation)",
+      "",
+      "meanwhile",
+    ],
+    ["the trash ends in a bucket with versioning", "await coordinator.keeps(path, head)", "false", "versioning"],
+    ["the mark of a left-out object is purged", "|| head.leftOut", "", "left-out"],
+    ["erasing begins before all replicas are ready", "late.length > 0", "false", "every replica"],
+    ["a refusal to erase counts as consent", "erased?.ready === true", "true", "every replica"],
+    ["a silent replica counts as ready to erase", "return messageOf(error);", "return undefined;", "every replica"],
+    ["the home erases before the other replicas", "left.length > 0", "false", "every replica"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["a purge erases a newer tombstone", "|| !isDue(head)", "", "before its tombstone"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/clocks.test.ts", [
+    [
+      "the trash ends by a DataNode's own clock",
+      "this.#parts.clusterTime.passedMs(writtenAtMs)",
+      "(runtime.clock.systemMs?.() ?? 0)",
+      "a year ahead",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+    ["a put that outlasts the orphan age fails", "this.#orphans.delete(keyOf(row));", "", "outlasts"],
+    ["orphans are collected at once", "orphan.sinceMs >= orphanAgeMs(maps.map.policy)", "orphan.sinceMs >= 0", "outlasts"],
+    ["chunks are deleted after a mere read", '"settleAnew"', '"settle"', "new ballot"],
+    [
+      "chunks are deleted whatever the settle shows",
+      'ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"))',
+      "(_: string) => false",
+      "committed",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["a question about stripes finishes a put", "if (stripes) return;", "", "asks for its stripes"],
+    ["an unfinished put is not recorded", "parts.unfinishedPuts.add(uploadOf(row))", "{}", "restarts twice"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["replaced chunks go at once", 'reason !== "replaced"', "true", "a sweep leaves"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+    ["discarded chunks go at once", "0 : DISCARDED_MS", "0 : 0", "discarded"],
+    ["a release takes the chunks of other owners", "fileOf(owner) === path))", "true))", "another file"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["a large download gets no more time", "(1_000 * sizeBytes)", "(0 * sizeBytes)", "may be read: read$"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["keep-alives are ignored", "of running)", "of running.slice(0, 0))", "keep-alives"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+    ["a stray file is deleted at once", "&& ages >= 1", "", "without a row"],
+    ["a named stray file is deleted", "owners.has(chunk) ||", "", "later page"],
+    ["only current versions keep stray files", "versionsOf(head)", "[head.current]", "later page"],
+    ["only the first page of heads keeps stray files", 'while (after !== "")', "while (false)", "later page"],
+    ["a missing list of heads counts as empty", "if (!scanned) throw", "if (!scanned) return; if (!scanned) throw", "lists no"],
+    ["stray files are deleted without any replicas", "nodes.length === 0", "false", "no replicas"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/stray-files.test.ts", [
+    ["a shard is deleted like a stray chunk", "=> !isShardName(name)", "=> true", "shard files"],
+    ["a stray file is deleted while replicas change", "number !== map.partitions[partition]?.number", "false", "have changed"],
+    ["an unreadable head names no stray file", "if (!head) throw", "if (!head) return []; if (!head) throw", "cannot be read"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/lifecycle-collector.ts", "test/datanode/garbage/lifecycle-guards.test.ts", [
+    ["a rule deletes the marker of its bucket", 'key === "" ||', "", "bucket's own"],
+    ["a rule expires a left-out object", "|| head.leftOut", "", "left-out"],
+    ["a rule aborts young uploads", "hasPassed(abortAfterMs, current.writtenAtMs,", "hasPassed(0, 0,", "young"],
+    ["any rule aborts uploads", "{ prefix, abortAfterMs }", "{ prefix, abortAfterMs = 1 }", "bucket's own"],
+    [
+      "a rule aborts a replaced part",
+      "remove(upload, OPERATION_BUDGET_MS, current)",
+      "remove(upload, OPERATION_BUDGET_MS)",
+      "sent again",
+    ],
+    ["a rule expires files outside its filter", "ruleApplies(rule, key, current) &&", "", "prefix"],
+    ["a rule expires young files", "&& isExpired(rule, current, passedMs)", "", "young"],
+    ["a rule discards versions outside its filter", "ruleApplies(rule, key, version)", "true", "prefix"],
+    ["a rule discards young versions", "!isDue(next, index)", "false", "young"],
+    ["a rule discards a marker that hides an archive", "&& newestArchived(head) === 0", "", "archived"],
+    ["a rule discards markers outside its prefix", "&& key.startsWith(rule.prefix)", "", "prefix"],
+    ["any rule discards markers", "rule.expireMarkers &&", "", "young"],
+    ["a rule discards a version that is current again", "|| current.version <= version.version", "", "current again"],
+    ["a rule does not wait for --keep", "clusterTime.passedMs(untilMs - keepMs) < untilMs", "false", "whole time"],
+    ["the end of --keep ignores the retention", "index >= keptCount", "true", "retention"],
+    [
+      "the end of --keep empties the trash",
+      "&& current.writtenAtMs <= clusterTime.agoMs(tombstoneGraceMs(policy))",
+      "",
+      "retention",
+    ],
+    ["the end of --keep takes live files", "hasLeftTrash = current.tombstone &&", "hasLeftTrash =", "retention"],
+    ["the end of --keep discards current versions", "!hasLeftTrash ||", "", "retention"],
+    [
+      "the end of --keep ignores versioning",
+      "&& !mustStay(versioned, { ...version, headers: {} }, next.writtenAtMs)",
+      "",
+      "suspended",
+    ],
+    ["the end of --keep discards delete markers", "|| !applies(current, current)", "", "suspended"],
+    ["the end of --keep takes versions that it never kept", "isCovered(keep, version) &&", "", "mirror has ended"],
+    ["the end of --keep revives a deleted file", "|| !hasOneVersion(this.#head(path) ?? head)", "", "whole time"],
+    ["the end of --keep takes versions of any age", "&& next.writtenAtMs < sinceMs", "", "retention"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/lifecycle-collector.ts", "test/datanode/garbage/lifecycle.test.ts", [
+    ["a rule aborts uploads outside its prefix", "|| !key.startsWith(prefix)", "", "only the uploads"],
+    [
+      "a rule deletes a file that was written meanwhile",
+      "remove(path, OPERATION_BUDGET_MS, current)",
+      "remove(path, OPERATION_BUDGET_MS)",
+      "found expired",
+    ],
+    ["a rule discards a marker that hides a version", "!hasOneVersion(head)", "false", "is behind it"],
+    ["a removed rule still discards", "!isUnchanged ||", "", "just before"],
+  ]),
+];

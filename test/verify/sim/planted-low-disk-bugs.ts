@@ -1,0 +1,106 @@
+/** Each of these mistakes disables one condition before the deletions of automatic purging. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/datanode/garbage/exemptions.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["listed versions give way", "!isKept(periods, version.writtenAtMs)", "true", "suspended"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/exemptions.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["locked versions give way", "hasLock ||", "", "exempt"],
+    ["internal registers give way", "isInternalName(name) ||", "", "exempt"],
+    ["a file with an archive but no settings gives way", "newestArchived(head) > 0", "false", "exempt"],
+    ["a mirror's copy gives way", "await this.#hadMirror(bucket)", "false", "mirror"],
+    ["a new mirror is never noticed", "&& nowMs < known.untilMs", "", "mirror"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/reclaim-service.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a coordinator purges although the setting is off", "!maps.map.policy.autoPurge", "false", "coordinator"],
+    ["a coordinator purges an exempt bucket", "(await exemptBuckets.periodsOf(path)) === undefined", "false", "coordinator"],
+    ["another version with the same number gives way", "&& operation.random === random", "", "coordinator"],
+    ["a version gives way for one that is gone", "if (at === -1) return [];", "", "coordinator"],
+    ["newer versions give way with an old one", "slice(at)", "slice(0)", "coordinator"],
+    ["a delete marker gives way", "&& periods?.length === 0", "", "delete marker"],
+    ["an old version that is read gets no grace", "mayBeRead ?", "false ?", "downloads"],
+    [
+      "a silent replica counts as having no readers",
+      "!answer?.reclaimed || (answer.reclaimed.readAtMs",
+      "(answer?.reclaimed?.readAtMs",
+      "downloads",
+    ],
+    ["one replica without readers shortens the grace", "unread.length === all.length", "unread.length > 0", "downloads"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/reclaim-service.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["a dropped version gets no grace", "[version], leftMs)", "[version], 0)", "two dropped"],
+    [
+      "a shared chunk gets the shorter grace",
+      "Math.max(endMs, endsMs.get(upload) ?? 0)",
+      "endsMs.get(upload) ?? endMs",
+      "two dropped",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/garbage/read-times.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["reads at former replicas are ignored", "moves !== this.#moves", "false", "have moved"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["the scan takes exempt versions", "purgeable.includes(one)", "true", "frees nothing"],
+    [
+      "a file gives way although its chunks are shared",
+      "if (target === undefined) return undefined;",
+      "if (target === undefined) continue;",
+      "frees nothing",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["a shard gives way while a replica is down", "peers.doubtful(node)", "false", "shards give way"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["more gives way than is needed", "!isNeeded ||", "", "no more than needed"],
+    [
+      "the newest files give way first",
+      "a.replacedAtMs - b.replacedAtMs",
+      "b.replacedAtMs - a.replacedAtMs",
+      "no more than needed",
+    ],
+    ["undelivered changes give way", "await undelivered.has(path, successor)", "false", "webhook"],
+    ["space that is being freed is purged again", "sum + candidate.sizeBytes,", "sum,", "outage has delayed"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a file gives way right after its deletion", "|| candidate.dueMs > this.#nowMs", "", "just deleted"],
+    ["a file gives way although its chunks have left", "!isStored(this.#parts, candidate)", "false", "have left"],
+    ["newer files give way for blocked ones", "if (!this.#waitsForObstacle())", "if (true)", "out of reach"],
+    ["newer files give way after an incomplete scan", "this.#missedNodes !== undefined", "false", "out of reach"],
+    ["a few small files give way", "small.totalBytes >= smallBytesMin ?", "true ?", "few small"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/dropped-chunks.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    [
+      "a low disk ignores the delay of a release",
+      "release.isScheduled(fileOf(owner), partsOfId(chunk).upload)",
+      "false",
+      "unnamed",
+    ],
+    ["a low disk takes chunks that are being proposed", 'put?.stage === "proposing"', "false", "unnamed"],
+    ["a put from before a restart counts as dropped", "if (mayBeUnfinished())", "if (false)", "unnamed"],
+    ["a put to an older release counts as dropped", "lastNumber(head) > 1 + head.history.length", "true", "unnamed"],
+    ["a low disk takes dropped chunks at once", "nowMs >= dueMs", "true", "unnamed"],
+    ["a silent put gives way before the disk is full", "&& this.#isFull", "", "unnamed"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/dropped-chunks.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["a running put counts as a dropped version", 'put.stage === "finished"', "true", "writer has gone"],
+    ["a running put gives way on a full disk", "silentMs >= S3_SILENT_MS &&", "", "writer has gone"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/unfinished-puts.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["unlisted puts count as finished", "|| this.#heardAtMs.has(ANY)", "", "list of"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/undelivered.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["refused changes count as delivered", "of objects)", "of objects.slice(0, 0))", "webhook"],
+    ["an incomplete catalogue proves delivery", 'incomplete !== ""', "false", "webhook"],
+    [
+      "a long backlog counts as delivered",
+      'throw new QdfsError("OVERLOADED"',
+      'return backlog; throw new QdfsError("OVERLOADED"',
+      "webhook",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/garbage/recent-puts.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a confirmed put is finished at once", "quietMs >= ACCEPT_MS", "quietMs >= 0", "confirmed put"],
+  ]),
+];
