@@ -43,7 +43,8 @@ export function disabledGuards(file: string, test: string, guards: readonly Disa
 }
 
 /** The code that deletes or overwrites data: backups, sync, the move from MinIO, the mirror, and parts of the DataNode. */
-const DELETING_CODE = /^src\/(host|datanode\/(garbage|migration)|frontends\/s3\/mirror)\//;
+const DELETING_CODE =
+  /^src\/(host|datanode\/(garbage|migration|chunks|stripes)|adapters\/storage\/datanode|frontends\/s3\/mirror)\//;
 
 /** Whether a test of `npm test` must find the mistake. A long test is not enough there, because it gates no release. */
 export function needsDefaultTest({ edits }: Mistake): boolean {
