@@ -29,7 +29,7 @@ export interface UnitTestBug extends Mistake {
   readonly testName?: string;
 }
 
-type DisabledGuard = readonly [wrong: string, find: string, replace: string, testName: string];
+type DisabledGuard = readonly [wrong: string, find: string, replace: string, testName?: string];
 
 /** Mistakes in one source file that one test file finds. Each is named after what is wrong. */
 export function disabledGuards(file: string, test: string, guards: readonly DisabledGuard[]): UnitTestBug[] {
