@@ -49,7 +49,7 @@ export const MIGRATION_GUARD_BUGS: readonly UnitTestBug[] = [
       "const",
       "another configuration",
     ],
-    ["an unavailable chunk counts as taken", 'taken === "unavailable" ||', "", "as missing"],
-    ["a chunk that is being rebuilt counts as taken", '|| taken === "rebuilding"', "", "as missing"],
+    ["an unavailable chunk counts as taken", "missing.push(", 'taken === "rebuilding" && missing.push(', "as missing"],
+    ["a chunk that is being rebuilt counts as taken", "missing.push(", 'taken === "unavailable" && missing.push(', "as missing"],
   ]),
 ];
