@@ -57,7 +57,7 @@ test("a migration ends without a replica that it does not need, and starts again
   const { of, progress } = migrate([1], { map: silence, complete: silence, take: silence, remember: silence });
   expect(progress()).toMatchObject({ done: true, files: 1, chunks: 1 });
   of.number += 2;
-  expect(progress().done).toBe(false);
+  expect(progress()).toMatchObject({ of, done: false });
 });
 
 test.each([
