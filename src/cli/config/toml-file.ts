@@ -20,7 +20,7 @@ const TOKENS = tokensWith(/[[\]{}\n.,=]/);
 const WORDS = tokensWith(/[\w+.:-]+(?:[ \t]*[=.])?/);
 const NUMBER = /^[+-]?(?:\d[\d_]*(?:\.[\d_]+)?(?:e[+-]?[\d_]+)?|0[xob][\da-f_]+|inf|nan)$/i;
 /** Each dot of a key and each bracket may begin a table or a list, which costs the parser hundreds of bytes. */
-const PARTS_MAX = 250_000;
+export const PARTS_MAX = 250_000;
 export const DEPTH_MAX = 32;
 export const TOO_DEEP = `tables and lists may be nested only ${DEPTH_MAX} levels deep`;
 

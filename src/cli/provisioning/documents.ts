@@ -23,7 +23,7 @@ export function documentIn(given: unknown, place: Place, wrapper: string): Table
 function unwrapped(given: unknown, place: Place, wrapper: string): readonly [Table, Place] {
   const why = typeof given === "string" ? jsonMistakeIn(given) : undefined;
   if (why !== undefined) throw place.mistake(`the string must be JSON or "off". In the string, ${why}`);
-  const document: unknown = typeof given === "string" ? parseCheckedJson(given, (text) => place.mistake(text)).root : given;
+  const document: unknown = typeof given === "string" ? parseCheckedJson(given, (text) => place.mistake(text)) : given;
   if (!isTable(document)) throw place.mistake('this takes a table, a string with a JSON object, or "off"');
   const isWrapped =
     Object.keys(document)

@@ -1,6 +1,7 @@
 /** Reads a provisioning file as TOML or JSON, and names the lines of its mistakes. */
 
 import { dirname, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { ExpectedError, QdfsError } from "../../core/base/errors.ts";
 import { jsonMistakeIn, keyOffsetsIn } from "../../core/base/json-mistake.ts";
 import { decodeText } from "../../core/base/saved-file.ts";
@@ -46,30 +47,27 @@ function parseJsonFile(text: string, name: string): TomlFile {
   const why = jsonMistakeIn(text)?.replace(/^line (\d+), (column \d+)/, "$1: this is not valid JSON at $2");
   if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name}:${why}`);
   const locationAt = (offset = 0): string => `${name}:${text.slice(0, offset).split("\n").length}`;
-  const { root, offsets } = parseCheckedJson(text, (why, offset) => new QdfsError("BAD_USAGE", `${locationAt(offset)}: ${why}`));
+  const root = parseCheckedJson(text, (why, offset) => new QdfsError("BAD_USAGE", `${locationAt(offset)}: ${why}`));
   let spelled: unknown;
   return {
     root: root as TomlFile["root"],
-    locationOf: (keys) => locationAt(offsets.get(JSON.stringify(keys))),
+    locationOf: (keys) => locationAt(keyOffsetsIn(text).find((found) => isDeepStrictEqual(found.keys, keys))?.offset),
     spelled: () => (spelled ??= spelledJson(text)),
   };
 }
 
-/** Parses valid JSON, and finds the offsets of its keys. JSON.parse alone would silently drop the first of two equal keys. */
-export function parseCheckedJson(
-  text: string,
-  mistake: (why: string, offset: number) => Error,
-): { readonly root: unknown; readonly offsets: ReadonlyMap<string, number> } {
-  const offsets = new Map<string, number>();
-  for (const { keys, offset } of keyOffsetsIn(text)) {
+/** Parses valid JSON. JSON.parse alone would silently drop the first of two equal keys. */
+export function parseCheckedJson(text: string, mistake: (why: string, offset: number) => Error): unknown {
+  const seen = new Set<string>();
+  for (const { keys, offset, parentOffset } of keyOffsetsIn(text)) {
     if (keys.length > DEPTH_MAX) throw mistake(TOO_DEEP, offset);
-    const path = JSON.stringify(keys);
-    if (offsets.has(path)) throw mistake(`${JSON.stringify(keys.at(-1))} is given twice`, offset);
-    offsets.set(path, offset);
+    const member = `${parentOffset} ${keys.at(-1)}`;
+    if (seen.has(member)) throw mistake(`${JSON.stringify(keys.at(-1))} is given twice`, offset);
+    seen.add(member);
   }
   const root: unknown = JSON.parse(text);
   if (isTooDeep(root)) throw mistake(TOO_DEEP, 0);
-  return { root, offsets };
+  return root;
 }
 
 /** Parses valid JSON, and leaves each number as the text that it is written as. */

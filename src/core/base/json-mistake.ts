@@ -31,20 +31,31 @@ export function jsonMistakeIn(text: string): string | undefined {
   return `${placeIn(text, text.trimEnd().length)}: ${explained(expected, "", closers.at(-1))}, but the text ends`;
 }
 
-/** Yields the place of each key in valid JSON, with the keys and list indexes that lead to it. */
-export function* keyOffsetsIn(text: string): Generator<{ readonly keys: readonly string[]; readonly offset: number }> {
+interface KeyOffset {
+  /** The keys and list indexes that lead here. */
+  readonly keys: readonly string[];
+  readonly offset: number;
+  /** Where the enclosing object or list begins. */
+  readonly parentOffset: number | undefined;
+}
+
+/** Yields the place of each key in valid JSON, and of each object in a list. */
+export function* keyOffsetsIn(text: string): Generator<KeyOffset> {
   const open: (string | number)[] = [];
+  const starts: number[] = [];
   let previous = { token: "", index: 0 };
   for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    const last = open.at(-1);
-    if (token === "{" || token === "[") open.push(token === "{" ? "" : 0);
-    else if (token === "}" || token === "]") open.pop();
+    const [last, parentOffset] = [open.at(-1), starts[open.length - 1]];
+    if (token === "{" || token === "[") {
+      starts[open.length] = index;
+      open.push(token === "{" ? "" : 0);
+    } else if (token === "}" || token === "]") open.pop();
     else if (token === "," && typeof last === "number") open[open.length - 1] = last + 1;
     else if (token === ":") {
       open[open.length - 1] = String(parseJson(previous.token));
-      yield { keys: open.map(String), offset: previous.index };
+      yield { keys: open.map(String), offset: previous.index, parentOffset };
     }
-    if (token === "{" && typeof last === "number") yield { keys: open.slice(0, -1).map(String), offset: index };
+    if (token === "{" && typeof last === "number") yield { keys: open.slice(0, -1).map(String), offset: index, parentOffset };
     previous = { token, index };
   }
 }

@@ -2,7 +2,7 @@
 
 import { CLIENT_PING_TIMEOUT_MS } from "../../adapters/transport/grpc/options.ts";
 import { MESSAGE_TIMEOUT_MS } from "../../adapters/transport/grpc/pulled-call.ts";
-import { DEPTH_MAX } from "../../cli/config/toml-file.ts";
+import { DEPTH_MAX, PARTS_MAX as TOML_PARTS_MAX } from "../../cli/config/toml-file.ts";
 import { SOURCE_BYTES_MAX } from "../../cli/provisioning/source.ts";
 import { formatCount, formatDuration, formatRoundSize } from "../../core/base/units.ts";
 import {
@@ -93,6 +93,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "the compressed size of all users, groups, named policies and service accounts": size(USERS_BYTES_MAX),
     "policies attached to one user or group": count(ATTACHED_POLICIES_MAX),
     "a provisioning file": `${size(SOURCE_BYTES_MAX)}, nested ${DEPTH_MAX} levels deep`,
+    "tables, lists and parts of dotted keys in a TOML file": count(TOML_PARTS_MAX),
     "subjects in the record of recent sign-ins": count(RECENT_SIGN_INS_MAX),
     "the weight of a DataNode": count(NODE_WEIGHT_MAX),
     "the name of a zone": `${count(ZONE_CHARS_MAX)} characters`,

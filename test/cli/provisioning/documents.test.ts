@@ -1,5 +1,6 @@
 /** Numbers in the text fields of a provisioning file, and the bounds of its nesting. */
 import { expect, test } from "bun:test";
+import { parseSource } from "../../../src/cli/provisioning/source.ts";
 import { declare } from "./store.ts";
 
 const valuesOf = (text: string) => declare(text).entries[0].values;
@@ -26,6 +27,19 @@ test("names stay as they are written, and a size is still a number", () => {
     members: ["1_000"],
   });
   expect(valuesOf("[buckets.abc]\nquota = 1_000")).toMatchObject({ quota: 1000 });
+});
+
+test("the memory for a JSON file does not grow with the length of a key times the number of its members", () => {
+  const key = "k".repeat(200_000);
+  const members = Array.from({ length: 5_000 }, (_, index) => `"${index}": 0`);
+  const before = process.memoryUsage.rss();
+  const source = parseSource(`{"${key}": {${members.join(",\n")}}}`, "store.json", ".");
+  expect(process.memoryUsage.rss() - before).toBeLessThan((key.length * members.length) / 4);
+  expect(source.locationOf([key, "4999"])).toBe("store.json:5000");
+});
+
+test("equal keys in different objects of a JSON file are no repetition", () => {
+  expect(parseSource('{"a": [[{"a": 1}], [{"a": 2}]], "b": {"a": 3}}', "store.json", ".").root.b).toEqual({ a: 3 });
 });
 
 test("megabytes of dotted keys are refused with their line, but dots in strings and comments are not", () => {
