@@ -2,6 +2,7 @@
 import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { Semaphore } from "../../src/core/base/concurrency/semaphore.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { setProcessMemory } from "../../src/core/base/memory/memory-budget.ts";
 import { isRebuild } from "../../src/core/cluster/map/rebuild.ts";
@@ -12,6 +13,7 @@ import { MigrationThrottle } from "../../src/datanode/migration/migration-thrott
 import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
 import { RebuildWindow } from "../../src/datanode/migration/rebuild-window.ts";
 import { ChunkRepair } from "../../src/datanode/reconciler/chunk-repair.ts";
+import { ChunkSources } from "../../src/datanode/reconciler/chunk-sources.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -78,6 +80,13 @@ test("a rebuild fetches no more chunks than fit into the memory budget", async (
   expect(writes.most).toBe(4);
 });
 
+test("a rebuild frees the memory of each chunk that it has written", async () => {
+  const downloads = spyOn(ChunkSources.prototype, "download");
+  (await migrate(LeaveStep.REMOVE_DEAD)).finish();
+  const outcomes = await Promise.allSettled(downloads.mock.results.map(({ value }) => value));
+  expect(outcomes.flatMap(({ value }) => value?.length ?? [])).toEqual(Array(CHUNKS).fill(0));
+});
+
 test.each([
   [4 * MIB, { first: 2, second: 2, own: 2 }],
   [4096, { first: 8, second: 8, own: 16 }],
@@ -90,7 +99,6 @@ test.each([
     longest[disk] = Math.max(longest[disk], queued[disk]);
     await sleep(runtime.timers, 10);
     queued[disk] -= 1;
-    return bytes;
   };
   const putChunk = mock(async (_chunk, _owner, body) => {
     for await (const _ of body) await use("own");
@@ -101,7 +109,7 @@ test.each([
     workers: new Workers({ runtime }),
     maps: { self: 3, map: { nodes, partitions: [{ sets: [{ nodes: [1, 2, 3] }] }], policy: { chunkSizeBytes: 4 * MIB } } },
     peers: { inOrder: (all: number[]) => [...all], doubtful: () => false },
-    bulk: { getChunk: use },
+    bulk: { getChunk: (disk: string) => use(disk).then(() => bytes.slice()) },
     repairSpace: { requireAny: mock(), use: (_bytes, _kind, write) => write() },
     stripes: { steps: { takeOver: () => "copy" } },
     chunks: { putChunk, stays: mock(), rowOf: mock(), shareOne: mock(), held: () => [], bad: { has: mock(), onNeeded: mock() } },
@@ -142,18 +150,34 @@ test.each([
   expect(isRebuild({ nodes }, { sets: [{ nodes: [1, 2] }, { nodes: [2, 3] }] })).toBe(expected);
 });
 
-test("a rebuild overtakes a long rebalancing, which continues afterwards", () => {
-  const runtime = new FakeRuntime();
-  const partitions = [[2, 3], [2]].map((old) => ({ sets: [old, [1, 2]].map((nodes) => ({ nodes, w: nodes.length, r: 1 })) }));
+/** DataNode 1 joins partitions with these old replicas, and fetches 600 chunks of the first. Returns the SuperNode's order. */
+function startJoining(runtime: FakeRuntime, oldSets: number[][], transfer = async () => {}) {
+  const partitions = oldSets.map((old) => ({ sets: [old, [1, 2]].map((nodes) => ({ nodes, w: nodes.length, r: 1 })) }));
   const map = { generation: 1, version: 1, nodes: [], partitions, policy: { chunkSizeBytes: 4 * MIB } };
   const maps = { map, self: 1, checkPartition: (partition: number) => partitions[partition], numberOfPartition: () => 1 };
   const chunks = Array.from({ length: 600 }, (_, index) => ({ chunk: `00000000000000ff-${index}`, owner: "/a" }));
-  const call = async (node: number, _: number, { take }) =>
-    take ? { taken: { sizeBytes: node === 1 ? take.chunks.length * 4 * MIB : 0 } } : { map, scanned: { paths: [], chunks } };
+  const call = async (node: number, _: number, { take }) => {
+    if (take && node === 1) await transfer();
+    return take
+      ? { taken: { sizeBytes: node === 1 ? take.chunks.length * 4 * MIB : 0 } }
+      : { map, scanned: { paths: [], chunks } };
+  };
   const workers = new Workers({ runtime, hasClients: () => true });
   const migration = new PartitionMigration({ runtime, maps, workers, peers: { call, inOrder: (nodes: number[]) => nodes } });
-  const order = (...ordered: number[]) =>
+  return (...ordered: number[]) =>
     migration.order(ordered.map((partition) => ({ partition, number: 1 }))).carried.map(({ done }) => done);
+}
+
+test("requests that have timed out do not pile up at a DataNode with a slow link", () => {
+  const [runtime, link] = [new FakeRuntime(), new Semaphore(1)];
+  startJoining(runtime, [[2]], () => link.run(() => sleep(runtime.timers, 3_000)))(0);
+  runtime.advance(600_000);
+  expect(link.used + link.waiting).toBeWithin(1, 8);
+});
+
+test("a rebuild overtakes a long rebalancing, which continues afterwards", () => {
+  const runtime = new FakeRuntime();
+  const order = startJoining(runtime, [[2, 3], [2]]);
   order(0);
   runtime.advance(5_000);
   order(0, 1);
@@ -201,4 +225,5 @@ test("the window of a rebuild shrinks when chunks become slow, and chunks that w
     return window.size;
   };
   expect([sizeAfter(1, 0), sizeAfter(100, MIB), sizeAfter(5_000, 0)]).toEqual([16, 64, 8]);
+  expect([sizeAfter(10_000, 0), sizeAfter(5_000, MIB), sizeAfter(100, MIB)]).toEqual([1, 8, 64]);
 });

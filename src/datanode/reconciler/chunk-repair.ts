@@ -11,6 +11,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
@@ -223,18 +224,22 @@ export class ChunkRepair {
     if (bytes === "lost") return "lost";
     if (await chunks.shareOne(wanted)) return "held"; // it has arrived for another owner meanwhile
     if (chunks.held(wanted.chunk).length > 0) return "unavailable"; // a client has stored something else under this name
-    const body = this.#bodyInTurn(bytes);
-    await repairSpace.use(bytes.length, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, body, wanted.checksum));
-    return { sizeBytes: bytes.length };
+    const [sizeBytes, body] = [bytes.length, this.#bodyInTurn(bytes)];
+    await repairSpace.use(sizeBytes, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, body, wanted.checksum));
+    return { sizeBytes };
   }
 
-  /** A body that waits for its turn to be written. The turn ends before the flush, which many chunks should share. */
+  /**
+   * A body that waits for its turn to be written. The turn ends before the flush, which many chunks should share. The bytes are
+   * freed then, because the garbage collector would let them pile up.
+   */
   async *#bodyInTurn(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined> {
     const sizeBytes = bytes.length;
     await this.#writes.wait(sizeBytes);
     try {
       yield bytes;
     } finally {
+      freeBytes(bytes);
       this.#writes.give(sizeBytes);
     }
   }
