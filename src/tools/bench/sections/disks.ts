@@ -36,8 +36,9 @@ const PART_BYTES = 8 * MIB;
 /** The listing has one full page. */
 const LISTED_OBJECTS = 1000;
 const COLD_GET: Load = { kind: "get", sizeBytes: 50 * KIB, inFlight: 4 };
-/** These are six times as many as a DataNode caches. */
 const COLD_OBJECTS = 8000;
+/** A DataNode caches up to a sixth of these objects in its own memory, so those that were written last are not read. */
+const COLD_READ_SHARE = 0.8;
 /** Cold gets run this many times as long as other loads, because they spend their first moments on reading indexes. */
 const COLD_STRETCH = 3;
 const CHECKPOINT_MS = WAL_AGE_MS_MAX + 5000;
@@ -131,7 +132,7 @@ async function fillCold(servers: readonly Server[], quick: boolean): Promise<Obj
     if (name === "qdfs" && !quick) checkpointed = Bun.sleep(CHECKPOINT_MS);
   }
   await checkpointed;
-  return objects;
+  return { ...objects, files: Math.floor(COLD_READ_SHARE * objects.files) };
 }
 
 async function apply({ client }: Server, load: Load, durationMs: number, chosen?: Objects): Promise<Outcome> {

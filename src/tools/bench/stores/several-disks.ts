@@ -15,7 +15,7 @@ import { FIRST_KEY, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
 import type { Scratch } from "../scratch.ts";
 import { say } from "../section.ts";
 import { eventually, type Setup, waitUntil } from "../store.ts";
-import { MINIO, MINIO_VARIABLES } from "./minio.ts";
+import { MINIO, WITHOUT_SCANNER } from "./minio.ts";
 import type { CODE } from "./qdfs.ts";
 
 const REPLACE_MS = 60 * 60_000;
@@ -81,7 +81,7 @@ export async function startQdfsWithDisks({ setupOf, cleanup }: Scratch, code: Co
 export async function startMinioWithDisks({ setupOf, cleanup }: Scratch, code: Code): Promise<ServerWithDisks> {
   const setup = setupOf("MinIO", await executableOf(MINIO, say), cleanup);
   const { k, m } = code ?? { k: 1, m: 1 };
-  return { name: "MinIO", ...(await start(setup, k + m, [], { ...MINIO_VARIABLES, MINIO_STORAGE_CLASS_STANDARD: `EC:${m}` })) };
+  return { name: "MinIO", ...(await start(setup, k + m, [], { ...WITHOUT_SCANNER, MINIO_STORAGE_CLASS_STANDARD: `EC:${m}` })) };
 }
 
 async function start(setup: Setup, count: number, flags: readonly string[], variables: Record<string, string>): Promise<Server> {
