@@ -31,7 +31,7 @@ import { CATCH_UP_BATCH, COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UP
 import type { Runtime } from "../../core/ports.ts";
 import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import { newestStamp, sameOperation } from "../../core/register/head.ts";
-import { headCodec } from "../../core/wire/codec.ts";
+import { headCodec, readableHead } from "../../core/wire/codec.ts";
 import { operationsNamed, summarizeHead } from "../../core/wire/head-summary.ts";
 import type { Ballot, Configuration, Head } from "../../core/wire/messages.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
@@ -130,13 +130,16 @@ export class TombstoneCollector {
    * Deletes expired unfinished uploads whose home this node is. The other replicas track them too, in case they become the home.
    */
   async #removeUploads(): Promise<void> {
-    const { maps, coordinator, clusterTime } = this.#parts;
+    const { maps, replica, coordinator, clusterTime } = this.#parts;
     for (const [name, writtenAtMs] of [...this.#uploads]) {
       if (this.worker.isStopped) return;
       if (clusterTime.passedMs(writtenAtMs) - writtenAtMs < UPLOAD_KEPT_MS) continue;
       if (!maps.isHome(name)) continue;
       try {
-        await coordinator.remove(name, OPERATION_BUDGET_MS); // the next round finds its tombstone, and forgets the upload
+        // An upload may be renewed, or begin anew under the same name, at any time. Only the expired version is deleted.
+        const current = readableHead(replica.accepted(name).head)?.current;
+        if (current?.writtenAtMs !== writtenAtMs) continue;
+        await coordinator.remove(name, OPERATION_BUDGET_MS, current); // the next round finds its tombstone, and forgets the upload
       } catch (error) {
         this.worker.recordOrThrow(error); // the next round tries again
       }

@@ -1,12 +1,13 @@
 /** What the tombstone collector must keep, with the default periods. */
 
 import { expect, test } from "bun:test";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { answerInstead, collectingCluster, interrupt, MINUTE_MS, VERSIONED } from "./collecting-cluster.ts";
+import { answerInstead, collectingCluster, interrupt, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
 
 const COLLECTOR = "tombstone-collector";
 
@@ -84,6 +85,35 @@ test("an unfinished upload stays for a week, and a file does not expire with it"
   await run(COLLECTOR);
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
   expect(await versions("/b/f")).toEqual([[1]]);
+});
+
+test("resumable uploads that begin anew while their expired predecessors are being deleted keep their chunks", async () => {
+  const { cluster, client, until, skip, run, chunkFiles } = await collectingCluster();
+  const paths = ["/first", "/second"];
+  const options = { resumeKey: "key" };
+  async function* failingAfter(chunk: Uint8Array) {
+    yield chunk;
+    await sleep(cluster.runtime.timers, 1_000);
+    throw new QdfsError("INTERRUPTED", "the source has failed");
+  }
+  const beginUploads = (chunk) => Promise.all(paths.map((path) => codeFrom(client.put(path, failingAfter(chunk), options))));
+  const oldContent = newChunk();
+  await until(beginUploads(oldContent));
+  await run(COLLECTOR);
+  let newChunks: string[] = [];
+  using _ = interrupt(Coordinator, "remove", async () => {
+    for (const path of paths) await client.put(path, oldContent, options);
+    const oldChunks = chunkFiles();
+    await beginUploads(newChunk());
+    newChunks = chunkFiles().filter((name) => !oldChunks.includes(name));
+  });
+  skip(7 * DAY_MS);
+  await run(COLLECTOR);
+  for (let day = 0; day < 2; day += 1) {
+    skip(DAY_MS);
+    await run("chunk-collector");
+  }
+  expect(newChunks.filter((name) => chunkFiles().includes(name))).toHaveLength(2);
 });
 
 test("a tombstone is erased only when every replica is ready, and last at its home", async () => {
