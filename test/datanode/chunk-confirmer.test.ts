@@ -9,13 +9,17 @@ import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
-test("a coordinator waits for the copy of a chunk no longer than for a quorum, because other operations wait with it", async () => {
+async function versionOfOneChunk() {
   await warmUpChecksums(8);
   const cluster = new MemoryCluster();
   const client = await cluster.client();
   await cluster.until(client.put("/a", new Uint8Array(2_000)));
   const [version] = await cluster.until(client.versions("/a"));
+  return version;
+}
 
+test("a coordinator waits for the copy of a chunk no longer than for a quorum, because other operations wait with it", async () => {
+  const version = await versionOfOneChunk();
   const runtime = new FakeRuntime();
   const call = async (node, _, { confirm }, timeoutMs) => {
     if (confirm) return { confirmed: { missing: node === 1 ? [] : confirm.indexes } };
@@ -26,4 +30,16 @@ test("a coordinator waits for the copy of a chunk no longer than for a quorum, b
   const confirming = new ChunkConfirmer({ map: testMap() }, { call }).confirm("/a", version, undefined);
   expect(await codeFrom(runtime.until(confirming, 120_000))).toBe("CHUNKS_MISSING");
   expect(runtime.clock.monotonicMs() - beganMs).toBe(QUORUM_TIMEOUT_MS);
+});
+
+test("a DataNode that is asked to fetch a chunk counts for the write quorum only if it has got it", async () => {
+  const version = await versionOfOneChunk();
+  const codeIf = (taken) => {
+    const call = async (node, _, { confirm }) =>
+      confirm ? { confirmed: { missing: node === 1 ? [] : confirm.indexes } } : { taken };
+    return codeFrom(new ChunkConfirmer({ map: testMap() }, { call }).confirm("/a", version, undefined));
+  };
+  expect(await codeIf({ missing: [], lost: [] })).toBeUndefined();
+  expect(await codeIf({ missing: [0], lost: [] })).toBe("CHUNKS_MISSING");
+  expect(await codeIf({ missing: [], lost: [0] })).toBe("CHUNKS_MISSING");
 });

@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
 import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
 import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
@@ -427,4 +428,18 @@ test("a file can be written although all copies of an old version are damaged", 
   await until(client.removeVersion("/b/f", { version: 1, random }));
   await until(client.put("/b/f", contentOf(21)));
   expect((await until(client.read(archivedName("/b/f", 2)))).bytes).toEqual(contentOf(2));
+});
+
+test("a version stays in the head until the archive has accepted it", async () => {
+  const { client, until } = await versioned();
+  const { mutate } = Coordinator.prototype;
+  let tries = 0;
+  using _ = spyOn(Coordinator.prototype, "mutate").mockImplementation(async function (request, ...rest) {
+    if (request.path === archivedName("/b/f", 1) && ++tries === 1) throw new QdfsError("STALE_STAMP", "another change is newer");
+    return await mutate.call(this, request, ...rest);
+  });
+  await write(client, until, "/b/f", 25);
+  expect(await until(client.versions("/b/f"))).toHaveLength(25);
+  expect((await until(client.read("/b/f", { version: 1 }))).bytes).toEqual(contentOf(1));
+  expect(tries).toBe(2);
 });

@@ -1,5 +1,6 @@
 /** The rows that a DataNode's database must keep when it deletes others. The simulator does not run these SQL statements. */
 import { expect, spyOn, test } from "bun:test";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NODE_MIGRATIONS } from "../../../src/adapters/storage/datanode/node-schema.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
@@ -135,4 +136,11 @@ test("a DataNode counts as unused only if it certainly has nothing but empty buc
   for (const used of [acceptOf("/b/f", 1), acceptOf("/b/d/", 1), keys(bytes('{"isAdded":true}')), keys(null)])
     expect(isUnusedNode(await afterCommits({ accepts: [used] })), used.path).toBe(false);
   expect(isUnusedNode(newPath())).toBe(false);
+});
+
+test("a database that has lost its write-ahead log does not count as unused, and the loss stays visible", async () => {
+  const path = await afterCommits();
+  writeFileSync(`${path}-open`, "");
+  rmSync(`${path}-wal`, { force: true });
+  expect([isUnusedNode(path), existsSync(`${path}-wal`)]).toEqual([false, false]);
 });

@@ -11,6 +11,7 @@ import { NO_VERSION } from "../../../src/core/register/head.ts";
 import { CandidateScan } from "../../../src/datanode/garbage/candidate-scan.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
 import { ExemptBuckets, purgeableVersions } from "../../../src/datanode/garbage/exemptions.ts";
+import { spaceOf } from "../../../src/datanode/garbage/low-space.ts";
 import { ReadTimes } from "../../../src/datanode/garbage/read-times.ts";
 import { ACCEPT_MS, RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
 import { ReclaimService } from "../../../src/datanode/garbage/reclaim-service.ts";
@@ -181,6 +182,32 @@ test("a file that was just deleted can be restored for half a minute", async () 
   const { purgedAfter } = await lowDisk();
   expect(await purgedAfter(25_000)).toEqual([]);
   expect(await purgedAfter(10_000)).toEqual([0, 1, 2, 3]);
+});
+
+test.each([
+  [1_024, 256, 288],
+  [6_000, 1_024, 1_152],
+  [64_000, 8_000, 9_000],
+])("on a disk of %d MiB, purging begins below %d MiB of spare space, and ends at %d MiB", (usable, low, goal) => {
+  expect(spaceOf(usable * MIB, FREE_BYTES_MIN)).toMatchObject({ lowBytes: low * MIB, goalBytes: goal * MIB });
+});
+
+test("nothing gives way just above the thresholds for bytes and inodes, and little just below one", async () => {
+  const { cluster, purgedAfter } = await lowDisk();
+  const { files } = cluster.disk(1);
+  files.bytesMax += 4 * newChunk().length;
+  files.filesMax = 71; // 41 are free, which is just enough for the reserve of 32 and an eighth of all
+  expect(await purgedAfter(35_000)).toEqual([]);
+  files.filesMax -= 1;
+  expect(await purgedAfter(10_000)).toEqual([0, 1]);
+});
+
+test("no more gives way because the file system is late in reporting the freed space", async () => {
+  const { cluster, purgedAfter } = await lowDisk();
+  const { files } = cluster.disk(1);
+  const freeBytes = files.freeBytes();
+  using _ = spyOn(files, "freeBytes").mockReturnValue(freeBytes);
+  expect(await purgedAfter(50_000)).toEqual([0, 1, 2, 3]);
 });
 
 test("a file does not give way if its chunks have left the disk since the scan", async () => {

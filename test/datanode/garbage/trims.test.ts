@@ -2,7 +2,7 @@
  * The bytes of versions that no head names any more are dropped (P23), whatever happened in between. Hints find the accept that
  * they belong to.
  */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../../src/adapters/storage/memory/memory-node-store.ts";
 import { BallotCounter } from "../../../src/core/register/counter.ts";
@@ -121,6 +121,16 @@ describe("a replica", () => {
     after.replica.found("/a", headCodec.encode(THREE), held);
     after.accept("/b", 5, ONE);
     expect(after.store.rows.contents("/a")).toEqual([id("2"), id("3")]);
+  });
+
+  test("keeps the bytes of all versions if the chosen head cannot be read", () => {
+    const bench = new Bench();
+    for (const [index, head] of [ONE, TWO, THREE].entries()) bench.accept("/a", 2 + index, head);
+    bench.chosen("/a", 4);
+    const damaged = { ...bench.store.register("/a"), head: Uint8Array.of(255) };
+    using _ = spyOn(bench.store, "register").mockImplementation((path) => (path === "/a" ? damaged : undefined));
+    bench.accept("/b", 5, ONE);
+    expect(bench.store.rows.contents("/a")).toEqual([id("1"), id("2"), id("3")]);
   });
 
   test("drops them on a full disk, even if the accept that came with them does not fit", () => {

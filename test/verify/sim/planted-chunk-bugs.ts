@@ -121,4 +121,12 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
       "return",
     ],
   ]),
+  ...disabledGuards("src/datanode/coordinator/chunk-confirmer.ts", "test/datanode/chunk-confirmer.test.ts", [
+    [
+      "a DataNode that finds a chunk lost counts as its holder",
+      "taken.missing.length + taken.lost.length === 0",
+      "taken.missing.length === 0",
+    ],
+    ["a DataNode that could not fetch a chunk counts as its holder", "taken.missing.length +", ""],
+  ]),
 ];

@@ -28,6 +28,13 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a refusal to erase counts as consent", "erased?.ready === true", "true", "every replica"],
     ["a silent replica counts as ready to erase", "return messageOf(error);", "return undefined;", "every replica"],
     ["the home erases before the other replicas", "left.length > 0", "false", "every replica"],
+    [
+      "an expired upload is deleted without a precondition",
+      "(name, OPERATION_BUDGET_MS, current)",
+      "(name, OPERATION_BUDGET_MS)",
+      "anew",
+    ],
+    ["a new upload expires with its predecessor", "current?.writtenAtMs !== writtenAtMs", "false", "anew"],
   ]),
   ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a purge erases a newer tombstone", "|| !isDue(head)", "", "before its tombstone"],
@@ -131,5 +138,20 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["a rule discards a marker that hides a version", "!hasOneVersion(head)", "false", "is behind it"],
     ["a removed rule still discards", "!isUnchanged ||", "", "just before"],
+  ]),
+  ...disabledGuards("src/datanode/replica/version-trimmer.ts", "test/datanode/garbage/trims.test.ts", [
+    [
+      "a damaged head loses the bytes of its versions",
+      "messageOf(error) }); return undefined;",
+      "messageOf(error) }); return [];",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/coordinator/archive.ts", "test/datanode/versions.test.ts", [
+    [
+      "a version leaves the head although the archive has refused it",
+      "return done.every((isDone) => isDone);",
+      "return true;",
+      "has accepted",
+    ],
   ]),
 ];

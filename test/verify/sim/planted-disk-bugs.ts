@@ -137,4 +137,17 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ["a trim deletes the accepted value", "row.sequence !== accepted &&", ""],
     ["a trim deletes the versions that the head keeps", "!keep.includes(row.operationId) &&", ""],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/unused-node.ts", "test/adapters/storage/kept-rows.test.ts", [
+    ["a database that has lost its log counts as unused", "if (lostItsLog(file)) return false;", "", "unused"],
+    ["an unreadable database counts as unused", "catch { return false;", "catch { return true;", "unused"],
+    ["a directory counts as an empty bucket", "AND path NOT GLOB '/*/*/'", "", "unused"],
+  ]),
+  ...disabledGuards("src/adapters/storage/datanode/chosen-marks.ts", "test/adapters/storage/chosen-marks.test.ts", [
+    ["every accepted value counts as chosen", "if (!chosen) this.#open.add(sequence);", ""],
+    ["a crash marks the latest values as chosen", "if (through < last)", "if (false)"],
+    ["a restart marks the open values as chosen", "new Set(open)", "new Set()"],
+    ["marks from beyond the end of the log are believed", "through <= last ?", "true ?"],
+    ["damaged marks are believed", ".test(saved))", '.test("0"))'],
+    ["a value counts as chosen before it is committed", "sequence <= this.#through &&", ""],
+  ]),
 ];

@@ -69,6 +69,10 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ["newer files give way for blocked ones", "if (!this.#waitsForObstacle())", "if (true)", "out of reach"],
     ["newer files give way after an incomplete scan", "this.#missedNodes !== undefined", "false", "out of reach"],
     ["a few small files give way", "small.totalBytes >= smallBytesMin ?", "true ?", "few small"],
+    ["purging begins before the disk is low on bytes", "(this.#isLowOnBytes ? goalBytes : lowBytes)", "goalBytes", "thresholds"],
+    ["purging begins before the disk is low on inodes", "(this.#isLowOnInodes ? goal : low)", "goal", "thresholds"],
+    ["more gives way than is needed for inodes", "missing.inodes -= candidate.inodes;", "", "thresholds"],
+    ["space that the file system reports late is purged again", "spareBytes + unreportedBytes", "spareBytes", "late in"],
   ]),
   ...disabledGuards("src/datanode/garbage/dropped-chunks.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     [
@@ -102,5 +106,10 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/garbage/recent-puts.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["a confirmed put is finished at once", "quietMs >= ACCEPT_MS", "quietMs >= 0", "confirmed put"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/low-space.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a large disk is low with a quarter free", "usableBytes / 8", "usableBytes / 4", "spare space"],
+    ["a small disk is always low", "Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES)", "2 * LOW_SPACE_BYTES", "spare space"],
+    ["purging goes far beyond its threshold", "lowBytes + lowBytes / 8", "2 * lowBytes", "spare space"],
   ]),
 ];
