@@ -1,5 +1,5 @@
 /** A secure cluster as far as transports need it: a CA, the gates of its servers, and the credentials of its members. */
-import { createPublicKey, type KeyObject } from "node:crypto";
+import { createPublicKey, type KeyObject, randomBytes } from "node:crypto";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { credentialsOf } from "../../../src/core/access/credentials.ts";
 import { keyFromSeed, keyIdOf, newTlsKey, pemOf, publicPartOf } from "../../../src/core/access/keys.ts";
@@ -56,8 +56,7 @@ export class SecureCluster {
   }
 
   admit(member: Member = { node: 0 }): Credentials & { readonly keyId: string } {
-    this.#made += 1;
-    const key = keyFromSeed(Buffer.alloc(16, this.#made));
+    const key = keyFromSeed(randomBytes(16));
     const publicKey = publicPartOf(key);
     const keyId = keyIdOf(publicKey);
     this.#members.set(keyId, { publicKey, member });

@@ -43,7 +43,7 @@ afterEach(() => {
 });
 
 /** A DataNode, or a server that poses as one. `asked` counts what reached its handlers. */
-async function serve(gate?: Gate) {
+async function serve(gate?: Gate, port = 0) {
   const seen = { asked: 0 };
   const count = (): void => {
     seen.asked += 1;
@@ -70,7 +70,7 @@ async function serve(gate?: Gate) {
     answer({ accepted: {} });
   };
   const sessions = { ...serviceOf({ request }), hello: () => ({ clusterId: "here", node, version: "" }) };
-  const http = startHttpServer(real, { host: HOST, port: 0, sessions, control: { getMap }, bulk, metrics: () => "up", gate });
+  const http = startHttpServer(real, { host: HOST, port, sessions, control: { getMap }, bulk, metrics: () => "up", gate });
   const grpc = new GrpcServer(real, { host: HOST, port: 0, sessions, control: { getMap }, http: portOf(http.address), gate });
   closing.push(
     () => http.stop(),
@@ -120,6 +120,20 @@ describe("a server of a secure cluster", () => {
     const member = cluster.admit();
     expect(await outcomes({ address, http: http.address }, member, 1)).toEqual(all("answered"));
     expect(await outcomes({ address: http.address, http: http.address }, member, 1)).toEqual(all("answered"));
+  });
+
+  test("gets the first chunk after it has replaced another DataNode at its address, but a foreign server gets none", async () => {
+    const bulk = new HttpBulkClient(real, cluster.admit());
+    closing.push(() => bulk.close());
+    const results: unknown[] = [];
+    let port = 0;
+    for (const gate of [await cluster.gate("dn-1"), await cluster.gate("dn-2"), await other.gate("dn-3")]) {
+      const { http, seen } = await serve(gate, port);
+      port = parseAddress(http.address).port;
+      results.push(await failure(bulk.putChunk(http.address, CHUNK, "/a", BYTES, SUM)), seen.asked);
+      await http.stop();
+    }
+    expect(results).toEqual(["answered", 1, "answered", 1, saying("its certificate is not the expected one"), 0]);
   });
 
   test("sends somebody without credentials to the login, at once", async () => {

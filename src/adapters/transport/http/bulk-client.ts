@@ -168,9 +168,11 @@ export class HttpBulkClient implements BulkClient {
   /** Runs `run` with a time limit. `run` calls `expect` when it knows the size of the answer, which sets a new limit. */
   async #within<T>(
     http: string,
-    { sentBytes, signal, isOptional }: Limits,
+    limits: Limits,
     run: (link: Link, signal: AbortSignal, expect: (sizeBytes: number) => void) => Promise<T>,
+    mayRetry = this.#links.has(http),
   ): Promise<T> {
+    const { sentBytes, signal, isOptional } = limits;
     if (this.#requests.closed) throw new QdfsError("NODE_UNREACHABLE", "the client was closed", { http });
     const credentials = this.#credentials;
     const { clock } = this.#runtime;
@@ -199,6 +201,8 @@ export class HttpBulkClient implements BulkClient {
       if (isOperatingFailure(error)) throw error;
       if (signal?.aborted) throw new QdfsError("NODE_SILENT", "cancelled", { http });
       this.#links.delete(http);
+      // The cached name is outdated if a new DataNode has replaced the one at this address. Nothing was sent to it.
+      if (mayRetry && httpFailure(error).isUntrusted) return await this.#within(http, limits, run, false);
       throw this.#failure(http, error, clock.monotonicMs() - beganMs);
     }
   }
