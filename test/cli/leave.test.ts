@@ -1,8 +1,8 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
-import { formatShardsLacking, leaveProgress } from "../../src/cli/administration/leave.ts";
-import { waitFor } from "../../src/cli/administration/wait.ts";
+import { formatLacking, formatRebuilt, lackingFields, leaveProgress, mayLackData } from "../../src/cli/administration/leave.ts";
+import { progressPrinter, waitFor } from "../../src/cli/administration/wait.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
@@ -67,9 +67,34 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   const waitingFor = (names) => ({ ...status, nodes, quorums: [{ n: 3 }], storage: { ...storage, waitsFor: [names] } });
   const stuck = waitingFor("dn-1, dn-2");
   expect(await endOf(replaced(4), [...Array(4).fill(waitingFor("dn-1")), stuck])).toBe(stuck);
-  expect(formatShardsLacking(stuck)).toBe(
+  expect(formatLacking(stuck)).toBe(
     ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room. `qdfs storage` shows the progress",
   );
+});
+
+test("a rebuild that has met damage does not claim that every file has its copies", () => {
+  const { status } = observationsOf({ nodes: 3 });
+  const withAlarm = (kind) => ({ ...status, raised: [1, 2].map((node) => ({ node, alarm: { kind, count: 2, words: [] } })) });
+  const [harmless, damaged] = [withAlarm("low-space"), withAlarm("corrupt")];
+  const fewShards = { ...status, storage: { ...REPORTED, unreadable: 1 } };
+  expect([harmless, damaged, fewShards].map(mayLackData)).toEqual([false, true, true]);
+  expect(formatRebuilt(harmless)).toBe("every file has 3 copies");
+  expect(formatRebuilt(damaged)).toStartWith("the rebuild has ended, but some copies are damaged");
+  expect(formatRebuilt(fewShards)).toStartWith("the rebuild has ended, but 1 chunk cannot be read");
+  expect(lackingFields(damaged)).toEqual({ chunksShortOfShards: 0, damagedCopies: 4 });
+});
+
+test("progress is printed at once in the beginning, and later once a minute", () => {
+  const runtime = new FakeRuntime();
+  const printed: number[] = [];
+  const print = progressPrinter({ notice: (text) => void printed.push(Number(text)) }, runtime);
+  for (let second = 0; second < 3_600; second++) {
+    print(String(Math.min(second, 3_000)));
+    runtime.advance(1_000);
+  }
+  expect(printed.slice(0, 3)).toEqual([0, 1, 2]);
+  expect(printed.filter((second) => second >= 1_200 && second < 1_800)).toHaveLength(10);
+  expect(printed.filter((second) => second === 3_000)).toHaveLength(1);
 });
 
 test("a command that waits for a chunk with too few shards names its file", async () => {

@@ -119,6 +119,17 @@ test.each([
   expect(warnings).toHaveLength(fits ? 0 : 2);
 });
 
+test("the check for room warns of automatic purging only where that is on", async () => {
+  const { cluster, status } = await machines(4, 0.7);
+  for (const autoPurge of [true, false]) {
+    const map = { ...cluster.superNode.map, policy: { ...cluster.superNode.map.policy, autoPurge } };
+    const warnings: string[] = [];
+    const output = { warning: (text: string) => void warnings.push(text) };
+    await checkRoom({ status, map }, output, (before) => draining(before, 7, 8), { onlyWarn: true });
+    expect(warnings.map((text) => text.includes("--auto-purge off"))).toEqual([autoPurge]);
+  }
+});
+
 test("the check for room counts more copies, shards, and DataNodes that share a file system", async () => {
   const { cluster, status } = await machines(3, 0.7);
   const [{ map }, { nodes }] = [cluster.superNode, await status()];

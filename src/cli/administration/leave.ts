@@ -3,12 +3,12 @@
 import { fullHolders } from "../../client/admin/goals.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
-import { formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
+import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
 import { thinStripes } from "../../core/cluster/capacity/storage.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { formatRebalance } from "../../core/views/cluster.ts";
 import { formatStorageStatus } from "../../core/views/storage.ts";
-import type { LeaveReply, NodeStatus, StatusReply, StorageStatus } from "../../core/wire/messages.ts";
+import type { LeaveReply, NodeStatus, StatusReply } from "../../core/wire/messages.ts";
 import { NodeState, Standing } from "../../core/wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
@@ -80,14 +80,39 @@ function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: N
   return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
 }
 
-export function chunksShortOfShards(storage: StorageStatus | null | undefined): number {
-  return storage ? thinStripes(storage) + storage.unreadable : 0;
+/** The JSON fields that say what could not be restored. */
+export function lackingFields(status: StatusReply | undefined): Record<"chunksShortOfShards" | "damagedCopies", number> {
+  const storage = status?.storage;
+  return { chunksShortOfShards: storage ? thinStripes(storage) + storage.unreadable : 0, damagedCopies: damagedCopies(status) };
+}
+
+/** A rebuild skips data of which no intact copy is left. The DataNodes that have the damaged copies raise an alarm. */
+function damagedCopies(status: StatusReply | undefined): number {
+  return status?.raised.reduce((sum, { alarm }) => sum + (alarm.kind === "corrupt" ? alarm.count : 0), 0) ?? 0;
+}
+
+/** Whether the rebuild may have skipped data, so that the failed disk may have its last intact copy. */
+export function mayLackData(status: StatusReply | undefined): boolean {
+  return damagedCopies(status) > 0 || (status?.storage?.unreadable ?? 0) > 0;
+}
+
+/** The result of a rebuild that has ended. */
+export function formatRebuilt(status: StatusReply): string {
+  const result = mayLackData(status) ? "the rebuild has ended" : `every file has ${formatCopies(status.policy.n)}`;
+  return `${result}${formatLacking(status)}`;
 }
 
 /** What could not be restored, as the end of a sentence. Empty if everything was. */
-export function formatShardsLacking(status: StatusReply): string {
+export function formatLacking(status: StatusReply | undefined): string {
+  if (status === undefined) return "";
+  const damage = "some copies are damaged or missing, so files may be unreadable (see `qdfs doctor`)";
+  const lacking = [...(damagedCopies(status) > 0 ? [damage] : []), ...formatShardsLacking(status)];
+  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
+}
+
+function formatShardsLacking(status: StatusReply): readonly string[] {
   const { storage } = status;
-  if (!storage) return "";
+  if (!storage) return [];
   const { unreadable, waitingPlaces } = storage;
   const thin = thinStripes(storage);
   const full = fullHolders(status);
@@ -97,9 +122,8 @@ export function formatShardsLacking(status: StatusReply): string {
     full.length > 0
       ? `${formatMany(thin, "chunk")} may still lack shards. Those that belong on ${andList(full)} wait until there is room. \`qdfs storage\` shows the progress`
       : `the shards of ${formatMany(thin, "chunk")} cannot be completed until ${otherwise}`;
-  const lacking = [
+  return [
     ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
     ...(thin > 0 ? [lack] : []),
   ];
-  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
 }

@@ -12,6 +12,8 @@ import { newestMap } from "./newest-map.ts";
 
 const DISKS_SHOWN_MAX = 3;
 const MAKE_ROOM = `add a disk or a machine (${ADDING_GUIDE}), or free space (see \`qdfs du --reclaimable\`)`;
+const PURGING =
+  "A disk that runs low makes the cluster purge its trash and old versions early, unless you restart with --auto-purge off";
 
 export function ignoreSpaceFlag(): boolean {
   return Option.Boolean("--ignore-space", false, { description: "begin even if the data does not seem to fit" });
@@ -37,8 +39,9 @@ export async function checkRoom(
   const more = shortages.length > DISKS_SHOWN_MAX ? `; and ${shortages.length - DISKS_SHOWN_MAX} more` : "";
   const why = `there is not enough room: ${shortages.slice(0, DISKS_SHOWN_MAX).map(formatShortage).join("; ")}${more}`;
   const noRoom = shortages.map(({ node }) => nodeName(node));
-  if (onlyWarn || !isWorse) return output.warning(`${why}. The rest waits until you ${MAKE_ROOM}`, { noRoom });
-  const hint = `first ${MAKE_ROOM}. With --ignore-space, the cluster copies what fits, and then waits`;
+  const purging = map.policy.autoPurge ? `. ${PURGING}` : "";
+  if (onlyWarn || !isWorse) return output.warning(`${why}. The rest waits until you ${MAKE_ROOM}${purging}`, { noRoom });
+  const hint = `first ${MAKE_ROOM}. With --ignore-space, the cluster copies what fits, and then waits${purging}`;
   throw new QdfsError("STORAGE_FULL", `${why}. Nothing was changed`, { hint });
 }
 

@@ -7,17 +7,20 @@ import { typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatCount } from "../../core/base/units.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../../core/doctor/finding.ts";
+import type { Runtime } from "../../core/ports.ts";
 import type { StatusReply } from "../../core/wire/messages.ts";
 import type { Output } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 
 /** How many files are searched for those that cannot be read. */
 const SEARCHED_FILES_MAX = 10_000;
+/** The pause between two reports of progress is this share of the time so far, up to a maximum. */
+const REPORT_PAUSE = { share: 0.1, msMax: 60_000 };
 
 export type WaitingClient = Pick<Client, "status" | "examine">;
 
 export interface Progress {
-  /** The lines that describe what is left to do. They are printed whenever they change. */
+  /** The lines that describe what is left to do. They are printed when they have changed. */
   readonly lines: (status: StatusReply) => readonly string[];
   /** The command that shows the progress after this one was interrupted. */
   readonly shownBy: string;
@@ -26,11 +29,8 @@ export interface Progress {
 /** Resolves with the status that proves the goal. @throws QdfsError as untilReached */
 export async function waitFor(client: WaitingClient, output: Output, goal: Goal, progress: Progress): Promise<StatusReply> {
   const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
-  let said = "";
-  const say = (text: string): void => {
-    if (text !== "" && text !== said) output.notice(text);
-    said = text;
-  };
+  const runtime = realRuntime("quiet");
+  const say = progressPrinter(output, runtime);
   let hasSearched = false;
   const onProgress = async (status: StatusReply): Promise<void> => {
     say(progress.lines(status).join("\n"));
@@ -43,13 +43,27 @@ export async function waitFor(client: WaitingClient, output: Output, goal: Goal,
     const status = () => client.status({ eventual: true });
     return await untilReached(goal, {
       status,
-      runtime: realRuntime("quiet"),
+      runtime,
       onProgress,
       onTrouble: (why) => say(`waiting: ${why}`),
     });
   } finally {
     adviseIfInterrupted(undefined);
   }
+}
+
+/** Prints changed progress less and less often. A rebuild can take days, and its figures change with every status. */
+export function progressPrinter(output: Pick<Output, "notice">, { clock }: Pick<Runtime, "clock">): (text: string) => void {
+  const beganMs = clock.monotonicMs();
+  let dueMs = beganMs;
+  let printed = "";
+  return (text) => {
+    const nowMs = clock.monotonicMs();
+    if (text === "" || text === printed || nowMs < dueMs) return;
+    output.notice(text);
+    printed = text;
+    dueMs = nowMs + Math.min(REPORT_PAUSE.msMax, REPORT_PAUSE.share * (nowMs - beganMs));
+  };
 }
 
 /** Names the files with too few shards, because their chunks can be neither moved nor turned into copies. */

@@ -44,7 +44,7 @@ export interface OldDisks {
   readonly hadSuperNode: boolean;
   /** Whether the machine's accounts stay valid, as when it goes on with its other disks. */
   readonly keepsAccounts: boolean | "unknown";
-  /** Whether a loss was accepted, so that the disks may have the only copies of some data. */
+  /** Whether a loss was accepted or damage was found, so that the disks may have the only copies of some data. */
   readonly mayHoldLostData: boolean;
 }
 

@@ -182,7 +182,7 @@ export async function untilSuperNodesUp(ports: OperatorPorts, machines: readonly
     const { supernodes = [] } = await ports.client.status({ eventual: true });
     const down = supernodes.find(({ up, address }) => !up && machines.includes(hostOf(address)));
     if (down === undefined) return undefined;
-    const what = `every file has all its copies, but the SuperNode ${superNodeName(down.number)} at ${down.address} is still down`;
+    const what = `the rebuild has ended, but the SuperNode ${superNodeName(down.number)} at ${down.address} is still down`;
     const advice = "A new SuperNode needs the cluster secret or the recovery key on its machine; see the log there";
     return again(new QdfsError("CLUSTER_WAITING", `${what}. ${advice}`));
   });

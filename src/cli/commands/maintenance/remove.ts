@@ -14,12 +14,13 @@ import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
 import {
-  chunksShortOfShards,
+  formatLacking,
   formatLeavePlan,
   formatLoss,
-  formatShardsLacking,
+  lackingFields,
   leaveProgress,
   leaveRow,
+  mayLackData,
 } from "../../administration/leave.ts";
 import { checkRoom } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";
@@ -97,9 +98,9 @@ export class RemoveCommand extends ClientCommand {
       }
       if (this.dead) output.notice(plan);
       const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
-      await releaseDisk(output, before, number, formatLoss(reply) !== "");
-      const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(status?.storage) };
-      output.row(fields, `${name} was removed${status === undefined ? "" : formatShardsLacking(status)}`);
+      await releaseDisk(output, before, number, formatLoss(reply) !== "" || mayLackData(status));
+      const fields = { ...row, state: "removed", ...lackingFields(status) };
+      output.row(fields, `${name} was removed${formatLacking(status)}`);
       return Exit.DONE;
     });
   }

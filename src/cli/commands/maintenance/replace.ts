@@ -12,7 +12,7 @@ import {
 import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { andList } from "../../../core/base/text.ts";
-import { formatCopies, isAddress } from "../../../core/base/units.ts";
+import { isAddress } from "../../../core/base/units.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { machineOf, superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
@@ -21,7 +21,7 @@ import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
-import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { formatLoss, formatRebuilt, lackingFields, mayLackData, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -96,11 +96,11 @@ export class ReplaceCommand extends ClientCommand {
       await checkRoom(client, output, (map) => map, { onlyWarn: true });
       const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
       await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
+      const mayHoldLostData = formatLoss(loss) !== "" || mayLackData(status);
       for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
-        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap(), formatLoss(loss) !== ""));
-      const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
-      const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
-      output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
+        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap(), mayHoldLostData));
+      const fields = { ...row, state: "replaced", ...lackingFields(status) };
+      output.row(fields, [...failed.map((node) => formatReplaced(node, status)), formatRebuilt(status)].join("; "));
       return Exit.DONE;
     });
   }

@@ -11,7 +11,14 @@ import { nodesOn } from "../../../core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import { LeaveStep } from "../../../core/wire/messages.ts";
-import { formatLoss, formatShardsLacking, leaveProgress, REPAIR_PROGRESS } from "../../administration/leave.ts";
+import {
+  formatLacking,
+  formatLoss,
+  lackingFields,
+  leaveProgress,
+  mayLackData,
+  REPAIR_PROGRESS,
+} from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -87,11 +94,13 @@ export class RetireCommand extends ClientCommand {
       for (const number of superNodes) await client.removeSuperNode(number, { dryRun: false });
       const revoked = await revokeMachine(client, output, machine, await client.refreshMap(), this.addresses());
       if (dead) requireRestorable(await client.examine(0, 1));
-      const lacking = dead ? formatShardsLacking(await waitFor(client, output, restored(nodes), REPAIR_PROGRESS)) : "";
+      const status = dead ? await waitFor(client, output, restored(nodes), REPAIR_PROGRESS) : undefined;
       const next =
         "Stop and disable its server. Take it off the list of the other machines, and restart them one after the other";
-      output.row({ ...row, state: "retired", revoked }, `${machine} was retired${lacking}. ${next}`);
-      const disks = { machine, hadSuperNode: superNodes.length > 0, keepsAccounts: false, mayHoldLostData: loss !== "" };
+      const fields = { ...row, state: "retired", revoked, ...lackingFields(status) };
+      output.row(fields, `${machine} was retired${formatLacking(status)}. ${next}`);
+      const mayHoldLostData = loss !== "" || mayLackData(status);
+      const disks = { machine, hadSuperNode: superNodes.length > 0, keepsAccounts: false, mayHoldLostData };
       output.notice(`after that, ${formatSecretsLeft(disks)}`);
       return Exit.DONE;
     });
