@@ -9,6 +9,7 @@ import { ERRORS, Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { builtBinary } from "../support/harness.ts";
+import { LONG } from "../support/long.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
 
@@ -35,7 +36,8 @@ describe("help", () => {
     for (const { name } of [...VERBS, ...TOPICS]) expect(stdout).toContain(`  ${name} `);
   });
 
-  test.each(VERBS.map(({ name }) => name))("`%s --help` has flags and examples that can be run", async (name) => {
+  const commands = LONG ? VERBS.map(({ name }) => name) : ["put", "server", "user"];
+  test.each(commands)("`%s --help` has flags and examples that can be run", async (name) => {
     const { exit, stdout } = await runCli([name, "--help"]);
     expect(exit).toBe(0);
     expect(stdout).toContain(`qdfs ${name}`);

@@ -3,7 +3,11 @@ import { expect, test } from "bun:test";
 import { LONG } from "../support/long.ts";
 import { compileAgainst, releasedInterfaces } from "./released-types.ts";
 
-test.each(releasedInterfaces())("a program that implements or calls $name of $file compiles", (released) => {
+/** The long tests also check all other releases. */
+const RECENT_RELEASE = "95bd672f";
+const checked = releasedInterfaces().filter(({ file }) => LONG || file.includes(RECENT_RELEASE));
+
+test.each(checked)("a program that implements or calls $name of $file compiles", (released) => {
   expect(() => compileAgainst(released)).not.toThrow();
 });
 

@@ -15,6 +15,7 @@ import { RebuildWindow } from "../../src/datanode/migration/rebuild-window.ts";
 import { ChunkRepair } from "../../src/datanode/reconciler/chunk-repair.ts";
 import { ChunkSources } from "../../src/datanode/reconciler/chunk-sources.ts";
 import { someBytes } from "../client/fakes.ts";
+import { LONG } from "../support/long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -123,22 +124,25 @@ test.each([
   expect(longest).toEqual(expected);
 });
 
-test.each(["the new DataNode", "all DataNodes"])("a rebuild survives repeated power cuts of %s", async (whom) => {
-  const { cluster, joining, staying, rows, intactRows, finish } = await migrate(LeaveStep.REMOVE_DEAD);
-  const nodes = whom === "all DataNodes" ? [...staying, joining] : [joining];
-  for (const stored of [30, 100]) {
-    expect(cluster.runtime.advanceUntil(() => cluster.disk(joining).files.names().length >= stored, 300_000)).toBe(true);
-    for (const node of nodes) cluster.cutPower(node);
-    cluster.runtime.advance(1_000);
-    expect(rows().length).toBeWithin(1, CHUNKS);
-    expect(intactRows()).toEqual(rows());
-    for (const node of nodes) cluster.restart(node);
-  }
-  finish();
-  cluster.crash(staying[0]);
-  const { bytes } = await cluster.until((await cluster.client("reader")).read("/a"));
-  expect(checksumOf(bytes)).toBe(checksumOf(CONTENT));
-});
+test.each(LONG ? ["the new DataNode", "all DataNodes"] : ["all DataNodes"])(
+  "a rebuild survives repeated power cuts of %s",
+  async (whom) => {
+    const { cluster, joining, staying, rows, intactRows, finish } = await migrate(LeaveStep.REMOVE_DEAD);
+    const nodes = whom === "all DataNodes" ? [...staying, joining] : [joining];
+    for (const stored of [30, 100]) {
+      expect(cluster.runtime.advanceUntil(() => cluster.disk(joining).files.names().length >= stored, 300_000)).toBe(true);
+      for (const node of nodes) cluster.cutPower(node);
+      cluster.runtime.advance(1_000);
+      expect(rows().length).toBeWithin(1, CHUNKS);
+      expect(intactRows()).toEqual(rows());
+      for (const node of nodes) cluster.restart(node);
+    }
+    finish();
+    cluster.crash(staying[0]);
+    const { bytes } = await cluster.until((await cluster.client("reader")).read("/a"));
+    expect(checksumOf(bytes)).toBe(checksumOf(CONTENT));
+  },
+);
 
 test.each([
   ["MEMBER", "DOWN", false],

@@ -417,7 +417,7 @@ describe("a lost majority", () => {
 });
 
 describe("a leader that sends heartbeats but accepts no calls", () => {
-  test.each([1, 2, 3])("is replaced once (seed %d)", async (seed: number) => {
+  test.each(LONG ? [1, 2, 3] : [1])("is replaced once (seed %d)", async (seed: number) => {
     const cluster = await MembersCluster.of(3, seed);
     const blocked = cluster.leader();
     blocked.listener.close();

@@ -16,8 +16,8 @@ import { BUCKETS, EditedFile } from "./edited-file.ts";
 import { startProvisioned } from "./store.ts";
 
 const FIRST_SEED = Number(process.env.QDFS_FUZZ_SEED ?? 1);
-const SEEDS = Array.from({ length: LONG ? 8 : 1 }, (_, index) => FIRST_SEED + index);
-const ROUNDS = LONG ? 6 : 2;
+const SEEDS = Array.from({ length: 8 }, (_, index) => FIRST_SEED + index);
+const ROUNDS = 6;
 const OBJECTS = BUCKETS.flatMap((bucket) => [`/${bucket}/a`, `/${bucket}/dir/a`]);
 const REQUESTS = [
   ...[...BUCKETS.map((bucket) => `/${bucket}`), ...OBJECTS].map((path) => ["GET", path]),
@@ -74,7 +74,7 @@ async function rightsOfNewStore(file: EditedFile, isSecure: boolean): Promise<re
   return await rightsIn(store, file);
 }
 
-test.each(SEEDS)("after edits and restores, a store gives the rights of a new one (QDFS_FUZZ_SEED=%d)", async (seed) => {
+test.if(LONG).each(SEEDS)("after edits and restores, a store gives the rights of a new one (QDFS_FUZZ_SEED=%d)", async (seed) => {
   using dir = scratch();
   await using machines = new AsyncDisposableStack();
   const [path, file, isSecure] = [join(dir.path, "store.toml"), new EditedFile(seed), seed % 2 === 0];

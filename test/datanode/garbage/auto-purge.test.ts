@@ -9,6 +9,7 @@ import { bucketName } from "../../../src/core/base/register-name.ts";
 import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { partsOfId } from "../../../src/core/wire/extents.ts";
+import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 const CHUNK = new Uint8Array(4096).fill(7);
@@ -386,7 +387,7 @@ function makeLow(): void {
   cluster.disk(1).files.bytesMax += 8 * CHUNK.length;
 }
 
-test.each([0, 6, 90])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
+test.each(LONG ? [0, 6, 90] : [6])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
   await start({ n: 3, w: 2, r: 2 });
   await putAndDelete(MANY);
   makeLow();

@@ -118,7 +118,7 @@ test.concurrent.if(LONG)("the web console aborts the download of a damaged file,
   expect(one.said()).not.toContain("QdfsError");
 });
 
-test.concurrent.each([[[]], [["--secure"]]])(
+test.concurrent.each(LONG ? [[[]], [["--secure"]]] : [[["--secure"]]])(
   "with %j, a changed key ends the former one, for S3 and for the page",
   async (flags) => {
     using dir = scratch();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { bytesOf, fails, putText, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
@@ -19,7 +19,7 @@ let writer: S3Gateway;
 let reader: S3Gateway;
 let owner: S3Gateway;
 beforeAll(async () => {
-  cluster = await startCluster({ superFlags: ["--secure"] });
+  cluster = await startSmallCluster({ superFlags: ["--secure"] });
   await Promise.all([putText(cluster, "/secret/a", "a secret"), putText(cluster, "/photos/old", "a photo")]);
   const [made] = await cluster.rows<{ readonly token: string }>(["token", "create", "--role", "gateway", "--wait", "5m"]);
   env = { QDFS_SUPERNODE: made?.token ?? "" };

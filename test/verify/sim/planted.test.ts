@@ -62,7 +62,7 @@ test("every rule of the protocol has a planted bug that breaks it, and all names
   expect(new Set(names).size).toBe(names.length);
 });
 
-test.concurrent.each(PLANTED_BUGS.filter(isUsual))("finds $name: $wrong", async (bug) => {
+test.concurrent.each(LONG ? PLANTED_BUGS.filter(isUsual) : [])("finds $name: $wrong", async (bug) => {
   const found = await forEachItem(() => findSeed(bug));
   expect(isViolation(found), JSON.stringify(found)).toBe(true);
 });

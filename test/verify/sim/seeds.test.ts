@@ -7,12 +7,16 @@ import { sim } from "./program.ts";
 const SEEDS = SEARCH ? 2_000 : 500;
 /** Processes that share these seeds. */
 const SWEEPS = SEARCH ? 4 : 1;
+/** One recipe for each part of the system. The long tests run all recipes. */
+const MAIN_RECIPES = ["swarm", "crashes", "members", "garbage", "low-disks", "shard-loss", "supernodes", "mounts"];
 
 async function expectClean(flags: { seed: number; seeds?: number; recipe: string; ops?: number }): Promise<void> {
   expect(JSON.parse(await sim(flags, "--json"))).toMatchObject({ seeds: flags.seeds ?? 1, violations: 0 });
 }
 
-test.each(RECIPES.map(({ name }) => name))("a short run of %s holds", (recipe) => expectClean({ seed: 1, recipe, ops: 40 }));
+test.each(LONG ? RECIPES.map(({ name }) => name) : MAIN_RECIPES)("a short run of %s holds", (recipe) =>
+  expectClean({ seed: 1, recipe, ops: 40 }),
+);
 
 test.if(LONG)(`${SEEDS} seeds of all recipes hold`, async () => {
   const [first, seeds] = [SEED * SEEDS, SEEDS / SWEEPS];

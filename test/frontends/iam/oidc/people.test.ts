@@ -5,6 +5,7 @@ import { printRevoked, printSignIns } from "../../../../src/cli/output/sign-in-r
 import { SIGN_INS } from "../../../../src/core/base/register-name.ts";
 import { readUsers, UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
 import { storedSignIns } from "../../../../src/frontends/iam/users/recent-sign-ins.ts";
+import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { patientClient } from "../../../support/patient-client.ts";
 import { ROOT_KEY, SharedConsole } from "../../console/shared-console.ts";
@@ -28,7 +29,7 @@ async function printed(print): Promise<string> {
   return lines.join("\n");
 }
 
-describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
+describe.each(LONG ? ["open", "secure"] : ["secure"])("in a cluster that is %s", (kind) => {
   const provider = new TestProvider();
   let served: SharedConsole;
   let users: UserAdministration;

@@ -8,6 +8,7 @@ import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
 import { expireOnly } from "../../../../src/host/backup/save/expire.ts";
 import { BackupLock, LAPSE_MS } from "../../../../src/host/backup/save/lock.ts";
+import { LONG } from "../../../support/long.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 import { MemoryTarget } from "./memory-target.ts";
@@ -47,7 +48,9 @@ async function forEachOperation(disturb) {
   }
 }
 
-test.each(["fails", "takes effect but fails", "fails with all later ones"])("each operation in turn %s", async (how) => {
+const FAILURES = ["fails", "takes effect but fails", ...(LONG ? ["fails with all later ones"] : [])];
+
+test.each(FAILURES)("each operation in turn %s", async (how) => {
   await forEachOperation(async (site, failing) => {
     let count = 0;
     const around = async (_, operation) => {
