@@ -22,11 +22,6 @@ export const TEST_ENGINE_ENV = { BUN_JSC_useWasmFastMemory: "0" } as const;
  */
 const WORKER_ENGINE_ENV = {
   BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "5000000",
-  // The tier below it also starts later, and compiles smaller units.
-  BUN_JSC_thresholdForOptimizeAfterWarmUp: "4000",
-  BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "4000",
-  BUN_JSC_thresholdForOptimizeSoon: "4000",
-  BUN_JSC_maximumInliningDepth: "2",
   // Otherwise Bun collects garbage every second, even while a test only waits.
   BUN_GC_TIMER_DISABLE: "1",
   BUN_JSC_useConcurrentGC: "0",
