@@ -47,10 +47,14 @@ export class ControlPlane implements AsyncDisposable {
       --service-account-key-file cert --service-account-signing-key-file key
       --service-cluster-ip-range 10.96.0.0/24 --disable-admission-plugins TaintNodesByCondition`);
     serve("kubectl proxy --unix-socket api");
-    await eventually(() => this.call("GET", "/api/v1/namespaces/default"));
+    // The API server answers before it is healthy, and the controller manager exits if it has to wait long for that.
+    await eventually(() => this.run("kubectl get --raw /healthz"));
     const common = "--kubeconfig kubeconfig --leader-elect=false --secure-port 0";
     serve(`kube-controller-manager ${common} --root-ca-file cert --controllers ${CONTROLLERS.split(/\s+/)}`);
     serve(`kube-scheduler ${common}`);
+    // A controller creates this account. If a server ends instead, its output is the error.
+    const working = eventually(() => this.call("GET", "/api/v1/namespaces/default/serviceaccounts/default"));
+    await Promise.race([working, ...this.#servers.map((server) => server.ok())]);
   }
 
   /** Throws unless the answer is a success. */
