@@ -49,7 +49,8 @@ test.if(LONG).each([
   await store.ok(["bucket", "set", "photos", "--versions", "on", "--quota", "1GiB"]);
   await store.ok(["user", "add", "anna", "--policy", "readonly"]);
   // With a provisioning record, the backup has a field that earlier releases must ignore.
-  await Bun.write(join(dir.path, "store.toml"), "[buckets.declared]");
+  // A declared bucket is strict by default, and 0.5.0 refuses a backup with that setting.
+  await Bun.write(join(dir.path, "store.toml"), `[buckets.declared]\n${second === "0.5.0" ? 'strict = "off"' : ""}`);
   if (first !== "0.5.0") await store.ok(["provision", join(dir.path, "store.toml")]);
   await putText(store, "/photos/large", LARGE);
   await putText(store, "/photos/note", "first");
