@@ -17,7 +17,8 @@ const RESIDENT_BYTES_MAX = 300 * 2 ** 20;
 test.if(LONG)(
   "forty clients that never read their answers cost a DataNode less than 300 MiB, and another client is served",
   async () => {
-    await using cluster = await startCluster();
+    // Every put needs all DataNodes, so the first one has each version, and must also serve the other client.
+    await using cluster = await startCluster({ quorum: "n=3,w=3,r=1" });
     const client = await connect({ addresses: [cluster.address], cacheDir: null });
     const paths = Array.from({ length: FILES }, (_, index) => `/wide/${index}`);
     // Earlier versions are read from the disk each time, so every answer takes memory of its own.
