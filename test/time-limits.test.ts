@@ -15,9 +15,11 @@ const OPEN_ENDED = [
 const CALL = /^( *)(?:test|it|(?:before|after)(?:All|Each))[.(].*(?:\n(?:\1[ \])}].*)?$)*/gm;
 /** A last argument that is a number, a constant in milliseconds, arithmetic with them, or the option `timeout`. */
 const LIMIT = /,\s+(?:(?:\([^()]*\)|[\w *+])*(?:\b\d[\d_]*|_MS|Ms)|\{ timeout\b[^{}]*\}),?\s*\);(?: \/\/.*)?\s*$/;
+/** A limit for all tests of a file. Playwright's browser context has a method of the same name, which is about single steps. */
+const FILE_LIMIT = /\b((?<!context\.)setDefaultTimeout|jest\.setTimeout)\(/;
 
 function hasTimeLimit(source: string): boolean {
-  return /\b(setDefaultTimeout|jest\.setTimeout)\(/.test(source) || (source.match(CALL) ?? []).some((call) => LIMIT.test(call));
+  return FILE_LIMIT.test(source) || (source.match(CALL) ?? []).some((call) => LIMIT.test(call));
 }
 
 test("no test sets a time limit of its own", () => {
@@ -28,6 +30,7 @@ test("no test sets a time limit of its own", () => {
 
 test.each([
   ["setDefaultTimeout(60_000);", true],
+  ["context.setDefaultTimeout(HANG_MS);", false],
   ["beforeAll(start, START_MS);", true],
   ['test("a", () => {\n  work();\n\n  work();\n}, 60_000); // slow\n\nwork();', true],
   ['  test.if(LONG)(\n    "a",\n    () => {},\n    2 * STEP_MS,\n  );\n});', true],

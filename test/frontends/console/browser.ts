@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { type Browser, chromium, firefox, type Page } from "playwright-core";
 import { MUST_NOT_SKIP } from "../../support/long.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 /** The names of each browser's executable. The first is also the name of Debian's package. */
 const PROGRAMS = { Chromium: ["chromium", "chromium-browser", "google-chrome"], Firefox: ["firefox-esr", "firefox"] };
@@ -77,6 +78,8 @@ export class TestBrowser implements AsyncDisposable {
       colorScheme: colours,
       ...(isHttps && { ignoreHTTPSErrors: true }),
     });
+    // By default, Playwright gives each step 30 seconds, which a slow machine exceeds.
+    context.setDefaultTimeout(HANG_MS);
     const page = await context.newPage();
     const complain = (what: string): void => void this.complaints.push(`#/${place}: ${what}`);
     page.on("pageerror", ({ message }) => complain(message));
@@ -95,7 +98,7 @@ export class TestBrowser implements AsyncDisposable {
 
 const AXE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 
-interface LineageError {
+interface Violation {
   readonly id: string;
   readonly nodes: readonly { readonly html: string; readonly failureSummary?: string }[];
 }
@@ -103,7 +106,7 @@ interface LineageError {
 /** What axe-core finds wrong with a page: what people could not see, reach or understand. */
 export async function flawsOf(page: Page): Promise<readonly string[]> {
   if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(AXE);
-  const problems: readonly LineageError[] = await page.evaluate("axe.run().then(({ violations }) => violations)");
+  const problems: readonly Violation[] = await page.evaluate("axe.run().then(({ violations }) => violations)");
   return problems.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
 }
 

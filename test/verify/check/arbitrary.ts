@@ -91,7 +91,7 @@ function play(events: readonly Event[]): RecordedOperation[] {
   });
 }
 
-interface LineageError {
+interface Corruption {
   readonly at: number;
   readonly with: number;
   readonly kind: "version" | "value" | "time" | "outcome" | "swap" | "nothing" | "silence";
@@ -100,19 +100,19 @@ interface LineageError {
 /** A history in which some answers and times are changed. It may have a valid order or not. */
 export function spoiltHistory(shape: Shape): fc.Arbitrary<RecordedOperation[]> {
   const index = fc.nat({ max: shape.operations - 1 });
-  const kind = fc.constantFrom<LineageError["kind"][]>("version", "value", "time", "outcome", "swap", "nothing", "silence");
+  const kind = fc.constantFrom<Corruption["kind"][]>("version", "value", "time", "outcome", "swap", "nothing", "silence");
   const problems = fc.array(fc.record({ at: index, with: index, kind }), { minLength: 1, maxLength: 3 });
   return fc.tuple(trueHistory(shape), problems).map(([history, applied]) => applied.reduce(spoil, history));
 }
 
-function spoil(history: RecordedOperation[], problem: LineageError): RecordedOperation[] {
+function spoil(history: RecordedOperation[], problem: Corruption): RecordedOperation[] {
   const at = problem.at % history.length;
   const [operation, other] = [history[at], history[problem.with % history.length]];
   if (operation === undefined || other === undefined) return history;
   return history.with(at, spoiltOperation(operation, other, problem.kind));
 }
 
-function spoiltOperation(operation: RecordedOperation, other: RecordedOperation, kind: LineageError["kind"]): RecordedOperation {
+function spoiltOperation(operation: RecordedOperation, other: RecordedOperation, kind: Corruption["kind"]): RecordedOperation {
   const answered = operation.outcome === "ok" || operation.refusal !== undefined;
   const { version, valueId, returnNs } = operation;
   switch (kind) {
