@@ -20,9 +20,11 @@ function* paths(): Generator<string> {
     yield index % 2 === 0 ? `/camera/IMG_${index}.jpg` : `/shoots/${index % 1_000}/${index}.dng`;
 }
 
-/** All that the browser has received for this page, with headers. */
+/** All that the browser has received for this page, with headers. A slow browser polls more often, so each URL counts once. */
 async function bytesOf(page: Page): Promise<number> {
-  return await page.evaluate("performance.getEntries().reduce((sum, { transferSize = 0 }) => sum + transferSize, 0)");
+  const sizes = await page.evaluate("performance.getEntries().map(({ name, transferSize = 0 }) => [name, transferSize])");
+  const largestByUrl = new Map(sizes.sort(([, a], [, b]) => a - b));
+  return largestByUrl.values().reduce((sum, bytes) => sum + bytes, 0);
 }
 
 async function heapBytesOf(page: Page): Promise<number> {
