@@ -10,7 +10,8 @@ interface Group {
 }
 
 const GROUPS: readonly Group[] = [
-  { views: ["files", "file", "trash", "past"], load: async () => (await import("./files/file-views.tsx")).FileView },
+  { views: ["files", "file"], load: async () => (await import("./files/file-views.tsx")).FileView },
+  { views: ["trash", "past"], load: async () => (await import("./files/history-views.tsx")).HistoryView },
   { views: ["buckets", "keys", "users", "connect"], load: async () => (await import("./admin/admin-views.tsx")).AdminView },
   {
     views: ["explain", "activity", "quorum", "nodes"],
