@@ -63,7 +63,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
     const servers = proxyGuide.program("nginx");
     const ofKeycloak = servers
       .slice(0, servers.indexOf("\n}") + 2)
-      .replace("s3.example.com", "127.0.0.1")
+      .replace(/server_name .*/, "server_name 127.0.0.1;")
       .replace(":9000", `:${keycloakPort}`);
     const config = `${ofKeycloak}\n${servers}`
       .replaceAll("/etc/tls", dir)
