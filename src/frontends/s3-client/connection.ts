@@ -114,6 +114,12 @@ export function refusalIn(error: unknown): Pick<DetailsOf<"NOT_ALLOWED">, "statu
   return detailsOf(error, "NOT_FOUND", "NOT_ALLOWED", "NODE_UNREACHABLE");
 }
 
+/** `server` is the Server header. It does not identify AWS alone, because rclone also calls itself AmazonS3. */
+export function isAwsOrCeph({ hostname }: URL, server: string): boolean {
+  if (server === "AmazonS3") return /(^|\.)s3([.-].+)?\.amazonaws\.com(\.cn)?$/.test(hostname);
+  return server.startsWith("Ceph Object Gateway");
+}
+
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #tls: { readonly ca?: string };
@@ -167,7 +173,7 @@ export class Connection {
     const { statusCode: status = 0, headers } = answer;
     this.isMinio ||= /^(minio|silo\b)/i.test(String(headers.server));
     this.isQdfs ||= "x-qdfs-guarantee" in headers;
-    this.honorsAcls ||= /^(AmazonS3|Ceph Object Gateway)/.test(String(headers.server)) || this.isQdfs;
+    this.honorsAcls ||= isAwsOrCeph(this.#options.endpoint, String(headers.server)) || this.isQdfs;
     if (status === 200 || (status === 206 && range !== undefined)) return answer;
     throw refusalOf(status, headers, await this.#documentIn(answer), isForeignRefusal(answer) ? what + route.note : what);
   }

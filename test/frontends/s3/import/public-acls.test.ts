@@ -5,6 +5,7 @@ import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { withIgnoredAcls } from "../../../../src/frontends/buckets/minio-acls.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
+import { isAwsOrCeph } from "../../../../src/frontends/s3-client/connection.ts";
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { patientClient } from "../../../support/patient-client.ts";
 import { SharedConsole } from "../../console/shared-console.ts";
@@ -45,7 +46,7 @@ test.each([
   ["Silo", true, false],
   ["RustFS", false, false],
   ["", false, false],
-  ["AmazonS3", false, true],
+  ["AmazonS3", false, false],
   ["Ceph Object Gateway (squid)", false, true],
 ])("the Server header %j tells whether a source is MinIO, and whether it honors ACLs", async (server, isMinio, honorsAcls) => {
   const fetch = () => new Response("<VersioningConfiguration/>", { headers: server ? { server } : {} });
@@ -53,6 +54,19 @@ test.each([
   const remote = sourceAt(service.url.href);
   await remote.setting("versioning");
   expect([remote.isMinio, remote.honorsAcls]).toEqual([isMinio, honorsAcls]);
+});
+
+test.each([
+  ["s3.amazonaws.com", "AmazonS3", true],
+  ["s3.eu-central-1.amazonaws.com", "AmazonS3", true],
+  ["s3-fips.dualstack.us-east-1.amazonaws.com", "AmazonS3", true],
+  ["bucket.vpce-1a2b.s3.us-east-1.vpce.amazonaws.com", "AmazonS3", true],
+  ["s3.cn-north-1.amazonaws.com.cn", "AmazonS3", true],
+  ["s3.example.com", "AmazonS3", false],
+  ["ec2-192-0-2-1.compute-1.amazonaws.com", "AmazonS3", false],
+  ["s3-1234.us-east-1.elb.amazonaws.com", "MinIO", false],
+])("%s with the Server header %s is AWS: %p", (host, server, isAws) => {
+  expect(isAwsOrCeph(new URL(`https://${host}`), server)).toBe(isAws);
 });
 
 test("uploads stay private in a bucket from an unknown service, and the import says so once", async () => {
