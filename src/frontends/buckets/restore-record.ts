@@ -5,6 +5,7 @@ import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { RESTORES } from "../../core/base/register-name.ts";
 import type { UnfinishedRestore } from "../../core/doctor/observations.ts";
+import type { Random } from "../../core/ports.ts";
 import { emptyRecord, provisionRegister } from "./provision-record.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
@@ -55,6 +56,11 @@ export async function changeRestoreRecord(
     const after = { ...before, ...change(before) };
     return JSON.stringify(after) === JSON.stringify(before) ? undefined : await withoutSalts(client, after);
   });
+}
+
+/** The salt for new digests. A stored one is reused, so that a restore which was interrupted after storing it makes progress. */
+export async function restoreSalt(client: Client, random: Random): Promise<string> {
+  return (await provisionRegister(client).read())?.value.restoreSalts?.[0] ?? random.hex(32);
 }
 
 /**

@@ -11,7 +11,7 @@ import { isMarker, markerOf } from "../../../core/base/register-name.ts";
 import type { UnfinishedRestore } from "../../../core/doctor/observations.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { hasPausedRules } from "../../../frontends/buckets/paused-rules.ts";
-import { changeRestoreRecord } from "../../../frontends/buckets/restore-record.ts";
+import { changeRestoreRecord, restoreSalt } from "../../../frontends/buckets/restore-record.ts";
 import { readUsers } from "../../../frontends/iam/users/administration.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { readProvisioned } from "../../provisioning/compare.ts";
@@ -182,8 +182,9 @@ async function writeSettings(run: Run, identities: IdentityPlan): Promise<void> 
 
 async function recordSecrets({ stores: { client, runtime, saved }, source }: Run): Promise<void> {
   const { startedAtMs } = source.generation;
+  const salt = await restoreSalt(client, runtime.random);
   await changeRestoreRecord(client, ({ secrets }) =>
-    secrets && secrets.savedAtMs >= startedAtMs ? {} : { secrets: savedSecrets(saved, startedAtMs, runtime.random.hex(32)) },
+    secrets && secrets.savedAtMs >= startedAtMs ? {} : { secrets: savedSecrets(saved, startedAtMs, salt) },
   );
 }
 
@@ -194,7 +195,8 @@ async function writeIdentities({ admin, source, stores, situation, events }: Run
   if (!situation.isBeforeTakeOver) return;
   if (situation.isReplacement || situation.isUnusedStore)
     await restoreProvisionRecord(client, saved, await readUsers(client, runtime));
-  await changeRestoreRecord(client, ({ users = { savedAtMs: 0, salt: runtime.random.hex(32), digests: [] } }) => ({
+  const salt = await restoreSalt(client, runtime.random);
+  await changeRestoreRecord(client, ({ users = { savedAtMs: 0, salt, digests: [] } }) => ({
     users: withRestoredUsers(users, saved, source.generation.startedAtMs),
   }));
 }
