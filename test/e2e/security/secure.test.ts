@@ -122,16 +122,14 @@ test("every bad token gets a sentence that says what to do", async () => {
   using files = scratch();
   const datanode = ["datanode", "--port", "0", "--data"];
   const uses = [["put", "-", "/x"], ["get", "/secret/a", "-"], ["cat", "/secret/a"], ["ls"], ["status"], datanode];
-  const tries = Object.entries(tokens).flatMap(([kind, [token = "", words = ""]]) =>
-    uses.map(async (args) => {
+  for (const [kind, [token = "", words = ""]] of Object.entries(tokens))
+    for (const args of uses) {
       const own = args === datanode ? [...args, join(files.path, kind)] : args;
       const { stderr } = await fails(cluster, Exit.DENIED, own, as(token));
       // A DataNode cannot log in, so it gets the same cause, but other advice.
       expect(stderr).toContain(args === datanode ? words.split(". ")[0] : words);
       if (args === datanode) expect(stderr).toContain("qdfs token create --node");
-    }),
-  );
-  await Promise.all(tries);
+    }
 });
 
 test("a revoked token is refused at once, also on open connections", async () => {
