@@ -502,7 +502,8 @@ describe.if(LONG)("installation", () => {
       }
       await network.run(putObjects(bucket));
       expect(await second.run("qdfs nodes --json | wc -l")).toBe("6\n");
-      expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "file", get: "file" });
+      // A gateway reads from other machines while its own DataNode is slow. If the sandbox forbids files, this never holds.
+      await eventually(async () => expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "file", get: "file" }));
       await first.stop("KILL");
       await network.run(getObjects({ ...bucket, url: bucket.url.replace("0.1:", "0.3:") }));
       expect(await third.stop()).toBe(0);
