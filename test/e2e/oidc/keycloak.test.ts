@@ -94,7 +94,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
     expect(await anna.locator(".account span").innerText()).toContain("anna");
     expect(await anna.context().cookies(`${web}/api/`)).toMatchObject([{ secure: true, httpOnly: true, sameSite: "Strict" }]);
     await anna
-      .locator("input[type=file]:not([webkitdirectory])")
+      .getByLabel("Upload", { exact: true })
       .first()
       .setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("hello") });
     await anna.getByRole("link", { name: "a.txt" }).first().click();
