@@ -2,7 +2,6 @@
 import { writeFileSync } from "node:fs";
 import { createServer, connect as tcpConnect } from "node:net";
 import { join } from "node:path";
-import { pipeline } from "node:stream";
 import { S3 } from "@aws-sdk/client-s3";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { bytesOf, makeTree, scratch, startCluster } from "../../../support/harness.ts";
@@ -68,7 +67,10 @@ export class Endpoint implements AsyncDisposable {
     const balancer = createServer((client) => {
       const { endpoint } = (connections++ % 2 === 0 ? first : second).ready;
       const gateway = tcpConnect(Number(new URL(endpoint).port), "127.0.0.1");
-      pipeline(client, gateway, client, () => {});
+      // With `pipeline`, a slow client would lose the end of a response after which the gateway closes the connection.
+      client.pipe(gateway).pipe(client);
+      client.on("error", () => {}).on("close", () => gateway.destroy());
+      gateway.on("error", () => client.destroy());
     });
     await new Promise<void>((resolve) => balancer.listen(0, "127.0.0.1", resolve));
     const address = balancer.address();
