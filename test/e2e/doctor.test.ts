@@ -127,7 +127,7 @@ describe("qdfs doctor", () => {
   test.if(LONG)("a node that dies again and again is held back for a while, however it is restarted", async () => {
     await using cluster = await startCluster();
     await putText(cluster, "/a", "x");
-    const node = async () => (await cluster.rows<{ flaps: number; heldForMs: number }>(["nodes"]))[1];
+    const node = async () => (await cluster.rows<{ flaps: number; leads: number; heldForMs: number }>(["nodes"]))[1];
     // A death counts only if the SuperNode has had a heartbeat of that process. On a busy machine, the hold may also end before
     // all answers are in. The node then dies once more, which doubles the hold.
     const { findings, metrics, held } = await until(async () => {
@@ -148,8 +148,8 @@ describe("qdfs doctor", () => {
     expect(metrics).toContain('qdfs_node_held{node="dn-2"} 1');
     await putText(cluster, "/a", "y"); // it still serves
     await diagnosed(cluster, ({ healthy }) => healthy);
-    const [, steady] = await cluster.rows<{ leads: number; heldForMs: number }>(["nodes"]);
-    expect(steady?.heldForMs).toBe(0);
-    expect(steady?.leads).toBeGreaterThan(100);
+    expect((await node()).heldForMs).toBe(0);
+    // The hold ends by the clock, but the map changes only when the SuperNode next checks its nodes.
+    await until(async () => (await node()).leads > 100, "dn-2 leads its partitions again");
   });
 });
