@@ -19,6 +19,8 @@ export const RELEASE_0_4_0 = { commit: "cd9c0783", level: 4 } as const;
 export const RELEASE_0_5_0 = { commit: "98b6e87b", level: 4 } as const;
 /** This release adds provisioning files, strict buckets and the role `editor`, and knows store level 4. */
 export const RELEASE_0_6_0 = { commit: "95bd672f", level: 4 } as const;
+/** This release adds `--grpc`, pruning by provisioning files and `--leading-slashes`, and knows store level 5. */
+export const RELEASE_0_7_0 = { commit: "4a808ecf", level: 4 } as const;
 
 const BUILD = `commit=$1 dir=$2 built=$3
   if [ -e "$built" ]; then exit; fi

@@ -3,7 +3,14 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../../host/minio/writer.ts";
 import { builtBinary, until } from "../../support/harness.ts";
-import { RELEASE_0_3_0, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
+import {
+  RELEASE_0_3_0,
+  RELEASE_0_4_0,
+  RELEASE_0_5_0,
+  RELEASE_0_6_0,
+  RELEASE_0_7_0,
+  releaseOf,
+} from "../../support/old-release.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -25,13 +32,15 @@ async function storeLevel(machine: TestMachine): Promise<number> {
 }
 
 test.if(WITH_MACHINES).each([
-  { commit: RELEASE_0_3_0.commit, mirrorLevel: 2 },
-  { commit: RELEASE_0_4_0.commit, mirrorLevel: 3 },
-  { commit: RELEASE_0_5_0.commit, mirrorLevel: 3 },
-  { commit: RELEASE_0_6_0.commit, mirrorLevel: 3 },
+  { commit: RELEASE_0_3_0.commit, level: 2, mirrorLevel: 2 },
+  { commit: RELEASE_0_4_0.commit, level: 2, mirrorLevel: 3 },
+  { commit: RELEASE_0_5_0.commit, level: 2, mirrorLevel: 3 },
+  { commit: RELEASE_0_6_0.commit, level: 2, mirrorLevel: 3 },
+  // The migration from MinIO creates a bucket that drops leading slashes, and the mirror copies that setting.
+  { commit: RELEASE_0_7_0.commit, level: 5, mirrorLevel: 5 },
 ])(
   "a moved volume, users, a list of machines and a mirror of $commit are upgraded, and can go back",
-  async ({ commit, mirrorLevel }) => {
+  async ({ commit, level, mirrorLevel }) => {
     const old = releaseOf(commit);
     await using network = await TestNetwork.create(4);
     const [node1, node2, node3, copy] = network.machines;
@@ -81,7 +90,7 @@ test.if(WITH_MACHINES).each([
         for (const gateway of cluster) await checkUsers(gateway);
       }
       await mirrorWith(binary);
-      expect(await storeLevel(node1)).toBe(2);
+      expect(await storeLevel(node1)).toBe(level);
     }
   },
 );
