@@ -133,6 +133,7 @@ export class WorkQueue<Key> {
 
   async #attempt(key: Key, entry: Entry): Promise<void> {
     await undefined; // `run` must not be called from within `add`, whose caller may be in the middle of a change
+    while (this.worker.slice.isOver()) await this.worker.yieldIfDue();
     let isDone = false;
     try {
       isDone = await this.#options.run(key, entry.failures);

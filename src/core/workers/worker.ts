@@ -14,6 +14,7 @@ import { nextRunMs, Pauses } from "../base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf } from "../base/errors.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import type { WorkerReport } from "../wire/messages.ts";
+import { TimeSlice } from "./time-slice.ts";
 
 /** A worker whose share is 0 checks this often whether it may continue. */
 const PAUSED_CHECK_MS = 1_000;
@@ -48,6 +49,7 @@ export interface WorkerOptions {
 
 export class Worker {
   readonly runtime: Runtime;
+  readonly slice: TimeSlice;
   readonly #context: WorkerContext;
   readonly #options: WorkerOptions;
   readonly #pauses: Pauses;
@@ -64,6 +66,7 @@ export class Worker {
 
   constructor(context: WorkerContext, options: WorkerOptions) {
     this.runtime = context.runtime;
+    this.slice = new TimeSlice(context.runtime);
     this.#context = context;
     this.#options = options;
     this.#pauses = new Pauses(context.runtime.timers);
@@ -151,6 +154,7 @@ export class Worker {
         this.#isWoken = false;
         const result: unknown = this.#options.step?.();
         hasMore = result instanceof Promise ? await result : false; // a synchronous step is rescheduled synchronously
+        if (hasMore === true && this.slice.isOver()) await this.yieldIfDue();
       } while ((hasMore === true || this.#isWoken) && !this.#isStopped);
     } finally {
       this.#isStepping = false;
@@ -176,9 +180,15 @@ export class Worker {
     return share === 0 ? PAUSED_CHECK_MS : workedMs * (1 / share - 1);
   }
 
-  /** Waits for this long, or until `endPauses` or `stop`. */
+  /** Lets the server answer requests if the worker has used up its time slice. */
+  yieldIfDue(): Promise<void> {
+    return this.slice.yieldIfDue();
+  }
+
+  /** Waits for this long, or until `endPauses` or `stop`. Without a delay, it only yields if that is due. */
   async pause(delayMs: number): Promise<void> {
     if (!this.#isStopped && delayMs > 0) await this.#pauses.for(delayMs);
+    else if (this.slice.isOver()) await this.yieldIfDue();
   }
 
   endPauses(): void {

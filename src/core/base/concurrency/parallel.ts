@@ -9,7 +9,7 @@ export interface Bounds {
 
 /**
  * Runs `work` on every item. After the first rejection no new items are started; it is thrown when the running ones have ended.
- * `work` must handle failures itself if they are not to stop the rest.
+ * `work` must handle failures itself if they are not to stop the rest. A failure of `items` also waits for the running ones.
  */
 export async function inParallel<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
@@ -22,27 +22,30 @@ export async function inParallel<Item>(
   let failed = false;
   let failure: unknown;
   let oneEnded = (): void => {};
-  for await (const item of items) {
-    const own = Math.min(Math.max(weigh(item), 0), bounds.weight);
-    while (!failed && (running.size >= bounds.count || (running.size > 0 && weight + own > bounds.weight)))
-      await new Promise<void>((resolve) => {
-        oneEnded = resolve;
-      });
-    if (failed) break;
-    weight += own;
-    const run: Promise<void> = work(item)
-      .catch((error: unknown) => {
-        if (!failed) failure = error;
-        failed = true;
-      })
-      .finally(() => {
-        weight -= own;
-        running.delete(run);
-        oneEnded();
-      });
-    running.add(run);
+  try {
+    for await (const item of items) {
+      const own = Math.min(Math.max(weigh(item), 0), bounds.weight);
+      while (!failed && (running.size >= bounds.count || (running.size > 0 && weight + own > bounds.weight)))
+        await new Promise<void>((resolve) => {
+          oneEnded = resolve;
+        });
+      if (failed) break;
+      weight += own;
+      const run: Promise<void> = work(item)
+        .catch((error: unknown) => {
+          if (!failed) failure = error;
+          failed = true;
+        })
+        .finally(() => {
+          weight -= own;
+          running.delete(run);
+          oneEnded();
+        });
+      running.add(run);
+    }
+  } finally {
+    await Promise.all(running);
   }
-  await Promise.all(running);
   if (failed) throw failure;
 }
 
