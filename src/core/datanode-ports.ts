@@ -96,6 +96,13 @@ export interface StoredChange extends StoredRegister {
   readonly erased?: boolean;
 }
 
+/** A part of the change log, bounded in count and bytes (store-page.ts). It may be empty although more follows. */
+export interface ChangePage {
+  readonly changes: readonly StoredChange[];
+  /** The next page begins after this sequence. The log was read to its end if this is not below the store's sequence. */
+  readonly through: number;
+}
+
 /** The data of a file on disk. */
 export interface HeldFile extends StoredRegister {
   readonly path: Path;
@@ -237,7 +244,7 @@ export interface NodeStore {
    * The changes after `sequence`, in log order: for each file only the latest accepted value, or its erasure. At least
    * the last ERASED_KEPT_MAX erasures are kept, older ones may be missing.
    */
-  changesAfter(sequence: number, limit: number): readonly StoredChange[];
+  changesAfter(sequence: number, limit: number): ChangePage;
   /**
    * The next paths with an accepted value after `after` ("": from the start), in the order of their UTF-8 bytes. At least
    * `limit` of them, or all that are left; an empty result means the end. Call it only between commits.
@@ -273,7 +280,10 @@ export interface NodeStore {
   shardsAfter(after: ShardName, limit: number): readonly ShardRow[];
   /** Number and size of all shards. */
   shardUsage(): { readonly shards: number; readonly sizeBytes: number };
-  /** Rows with a sequence number above `after` and up to `through`, in this order, read from disk. */
+  /**
+   * Rows with a sequence number above `after` and up to `through`, in this order, read from disk. The page is also bounded in
+   * bytes, so fewer than `limit` rows do not mean the end (`isFullPage` in store-page.ts). An empty page does.
+   */
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
   /** Like `rowsAfter`, but it reads neither content nor an index, and may return trimmed rows. Call it only between commits. */
   headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[];

@@ -5,7 +5,8 @@
  */
 import { formatSnapshotTime } from "../core/cluster/map/snapshot.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
-import { headCodec } from "../core/wire/codec.ts";
+import { allChangesAfter } from "../core/store-page.ts";
+import { summarizeHead } from "../core/wire/head-summary.ts";
 import type { ConfirmRestoreReply } from "../core/wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { Replica } from "./replica/replica.ts";
@@ -16,8 +17,8 @@ const NO_FILES = 1;
 
 /** When the newest file was written. Repairs also log older ones, so this looks at the last NEWEST_AMONG changes. */
 export function newestFileMs(store: NodeStore): number {
-  const last = store.changesAfter(Math.max(0, store.sequence - NEWEST_AMONG), NEWEST_AMONG);
-  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : headCodec.decode(head).current.writtenAtMs)));
+  const last = allChangesAfter(store, Math.max(0, store.sequence - NEWEST_AMONG));
+  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : summarizeHead(head).current.writtenAtMs)));
 }
 
 /** Marks the database of a stopped DataNode, before the restore begins. */

@@ -105,7 +105,7 @@ test.each(["unavailable", "rebuilding"])("a replica reports a chunk that is %s a
 });
 
 /** A DataNode with data in two partitions. It is a replica of the `owned` ones. `dropped` has those that lose data. */
-function sweeping(owned: Set<number>, beforeCommit = () => {}) {
+function sweeping(owned: Set<number>, beforeCommit = () => {}, afterCommit = () => {}) {
   const runtime = new FakeRuntime();
   const map = { nodes: [], partitions: [0, 1].map(() => ({ sets: [{ nodes: [1] }] })) };
   const rows = Array.from({ length: 10 }, (_, at) => ({ chunk: `00000000000000ff-${at}`, owner: `/${at}` }));
@@ -114,6 +114,12 @@ function sweeping(owned: Set<number>, beforeCommit = () => {}) {
     beforeCommit();
     for (const path of writes().dropped) dropped.files.add(partitionOf(map, path));
     for (const { chunk } of writes().droppedChunks) dropped.chunks.add(chunkPartitionOf(map, chunk));
+    afterCommit();
+  };
+  const index = { rows, scans: 0, onAdded: (_: typeof rows) => {} };
+  const chunksAfter = (after: string) => {
+    if (after === "") index.scans += 1;
+    return after === "" ? index.rows : [];
   };
   const sweep = new UnownedDataSweep({
     runtime,
@@ -121,22 +127,38 @@ function sweeping(owned: Set<number>, beforeCommit = () => {}) {
     maps: { map, self: 1, numberOfPartition: (partition) => (owned.has(partition) ? 1 : undefined) },
     store: {
       pathsAfter: (after) => (after === "" ? rows.map(({ owner }) => owner) : []),
-      chunksAfter: (after) => (after === "" ? rows : []),
-      changesAfter: () => rows.map(({ owner }) => ({ path: `/new${owner}` })),
+      chunksAfter,
+      changesAfter: () => ({ changes: rows.map(({ owner }) => ({ path: `/new${owner}` })) }),
     },
     chunks: { drop: (_, commit) => commit() },
     stripeRecords: { whileJoining: (_, join) => join() },
-    replica: { ...replica, write },
+    replica: { ...replica, write, watchChunks: (onAdded) => Object.assign(index, { onAdded }) },
   });
-  return { runtime, map, sweep, dropped };
+  return { runtime, map, sweep, dropped, index };
 }
 
 test("a partition that comes back just before the sweep's commit keeps its data", () => {
   const owned = new Set<number>();
-  const { runtime, sweep, dropped } = sweeping(owned, () => owned.add(0));
+  const { runtime, sweep, dropped } = sweeping(
+    owned,
+    () => owned.add(0),
+    () => owned.clear(),
+  );
   sweep.later();
   runtime.advance(2 * LEFT_PARTITION_MS);
   expect(dropped).toEqual({ files: new Set([1]), chunks: new Set([1]) });
+});
+
+test("joining scans the chunks again only if one has arrived in the partition", async () => {
+  const { map, sweep, dropped, index } = sweeping(new Set());
+  const { rows } = index;
+  index.rows = [];
+  for (const partition of [0, 1]) await sweep.adopt(map, new Set([partition]), () => {});
+  expect(index.scans).toBe(1);
+  index.rows = rows;
+  index.onAdded(rows);
+  await sweep.adopt(map, new Set([1]), () => {});
+  expect([index.scans, dropped.chunks]).toEqual([2, new Set([1])]);
 });
 
 test("joining a partition drops nothing of the others (P15)", async () => {

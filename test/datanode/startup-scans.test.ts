@@ -37,14 +37,13 @@ test("the search for tombstones rests between batches only while clients are act
     const parts = partsOf(hasClients);
     let batches = 0;
     const changesAfter = (after: number) => {
-      if (batches === 20) return [];
       batches += 1;
-      return Array.from({ length: CATCH_UP_BATCH }, (_, at) => ({ path: "/a", sequence: after + at + 1, erased: true }));
+      return { changes: [], through: after + CATCH_UP_BATCH };
     };
     const collector = new TombstoneCollector({
       ...parts,
       runtime: { clock: { monotonicMs: () => 10 * batches } }, // each batch takes 10 ms, so the rest after it takes 30 ms
-      store: { changesAfter },
+      store: { changesAfter, sequence: 20 * CATCH_UP_BATCH },
       maps: { map: NODE_MAP },
       clusterTime: { passedMs: () => 0 },
     });

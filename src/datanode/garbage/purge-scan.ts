@@ -5,6 +5,7 @@ import { isInternalName, markerOf } from "../../core/base/register-name.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { MIB } from "../../core/limits.ts";
 import { newestArchived } from "../../core/register/archived.ts";
+import { isFullPage } from "../../core/store-page.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Replica } from "../replica/replica.ts";
 import { pathPages } from "../replica/store-pages.ts";
@@ -45,7 +46,7 @@ async function scanSequentially({ store, replica, isOurs, isStopped }: PurgeScan
       found.add(path);
       characters += path.length;
     }
-    if (rows.length < HEADS_PER_PAGE) return found;
+    if (!isFullPage(rows, HEADS_PER_PAGE)) return found;
   }
   return undefined;
 }

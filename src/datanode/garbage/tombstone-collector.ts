@@ -150,16 +150,15 @@ export class TombstoneCollector {
   async #readChangeLog(): Promise<void> {
     const { store, replica, runtime } = this.#parts;
     while (!this.worker.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
-      const { beganMs, changes } = await replica.readBetweenCommits(() => ({
+      const { beganMs, changes, through, end } = await replica.readBetweenCommits(() => ({
         beganMs: runtime.clock.monotonicMs(),
-        changes: store.changesAfter(this.#through, CATCH_UP_BATCH),
+        end: store.sequence,
+        ...store.changesAfter(this.#through, CATCH_UP_BATCH),
       }));
       for (const change of changes) this.#note(change);
-      const last = changes.at(-1);
-      if (last === undefined) return;
-      this.#through = last.sequence;
-      if (changes.length < CATCH_UP_BATCH && this.#through >= store.sequence) return;
-      if (changes.length === CATCH_UP_BATCH) await this.worker.pause(this.worker.restMs(runtime.clock.monotonicMs() - beganMs));
+      this.#through = through;
+      if (through >= end) return;
+      await this.worker.pause(this.worker.restMs(runtime.clock.monotonicMs() - beganMs));
     }
   }
 

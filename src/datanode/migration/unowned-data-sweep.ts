@@ -10,6 +10,7 @@ import { chunkPartitionOf, isReplica, partitionOf } from "../../core/cluster/map
 import type { NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
 import { LEFT_PARTITION_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { allChangesAfter } from "../../core/store-page.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
@@ -38,6 +39,8 @@ export class UnownedDataSweep {
    * them (P5). A rebalancing issues a map every few seconds, and without this set each of them would cost a scan of all files.
    */
   readonly #withoutFiles = new Set<number>();
+  /** The same for chunks, once a scan has begun. A chunk can be put into any partition, so this set follows the commits. */
+  #withoutChunks: Set<number> | undefined;
   /** For each partition of which this node is not a replica, the time from which its data may be dropped. */
   readonly #dueMs = new Map<number, number>();
   #isScheduled = false;
@@ -73,9 +76,9 @@ export class UnownedDataSweep {
     const { replica, chunks, store } = this.#parts;
     const isJoined = (partition: number): boolean => joined.has(partition);
     const { sequence } = store;
-    const held = { paths: await this.#filesBeforeJoining(map, joined), chunks: await this.#chunksIn(map, isJoined) };
+    const held = { paths: await this.#filesBeforeJoining(map, joined), chunks: await this.#chunksBeforeJoining(map, isJoined) };
     const writes = (): Partial<NodeWrites> => {
-      const later = store.changesAfter(sequence, Number.MAX_SAFE_INTEGER).map(({ path }) => path);
+      const later = allChangesAfter(store, sequence).map(({ path }) => path);
       const dropped = [...held.paths, ...later.filter((path) => isJoined(partitionOf(map, path)))];
       return { map, dropped, droppedChunks: held.chunks };
     };
@@ -94,6 +97,34 @@ export class UnownedDataSweep {
     });
     for (const partition of empty) this.#withoutFiles.add(partition);
     return paths;
+  }
+
+  async #chunksBeforeJoining(map: ClusterMap, isJoined: (partition: number) => boolean): Promise<readonly OwnedChunk[]> {
+    const { replica } = this.#parts;
+    const empty = this.#withoutChunks ?? new Set<number>();
+    if (this.#withoutChunks === undefined) {
+      this.#withoutChunks = empty;
+      replica.watchChunks((rows) => {
+        for (const { chunk } of rows) empty.delete(chunkPartitionOf(map, chunk));
+      });
+    }
+    const joined = new Set(map.partitions.keys().filter(isJoined));
+    if (await replica.readBetweenCommits(() => joined.isSubsetOf(empty))) return [];
+    for (const partition of map.partitions.keys()) empty.add(partition);
+    const chunks: OwnedChunk[] = [];
+    try {
+      for await (const page of chunkPages(this.#parts)) {
+        for (const { chunk, owner } of page) {
+          const partition = chunkPartitionOf(map, chunk);
+          empty.delete(partition);
+          if (joined.has(partition)) chunks.push({ chunk, owner });
+        }
+      }
+    } catch (error) {
+      empty.clear();
+      throw error;
+    }
+    return chunks;
   }
 
   /** Schedules a sweep. Call this at the start, and after every adoption of a map. */
@@ -123,28 +154,17 @@ export class UnownedDataSweep {
     const left = (partition: number): boolean =>
       maps.numberOfPartition(partition) === undefined && (this.#dueMs.get(partition) ?? Number.POSITIVE_INFINITY) <= nowMs;
     if (![...maps.map.partitions.keys()].some(left)) return;
+    const isLeftFile = (path: Path): boolean => left(partitionOf(maps.map, path));
+    const isLeftChunk = ({ chunk }: OwnedChunk): boolean => left(chunkPartitionOf(maps.map, chunk));
     try {
-      const held = { paths: await this.#filesIn(maps.map, left), chunks: await this.#chunksIn(maps.map, left) };
-      for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#worker.isStopped; ) {
-        const beganMs = runtime.clock.monotonicMs();
-        const count = this.#worker.hasClients ? DROP_BUSY_BATCH : DROP_BATCH;
-        const some = held.chunks.slice(at, at + count);
-        const paths = held.paths.slice(at, at + count);
-        at += count;
-        // Decide this only when the write is executed: the node may have joined the partition again.
-        const writes = (): Partial<NodeWrites> => ({
-          dropped: paths.filter((path) => left(partitionOf(maps.map, path))),
-          droppedChunks: some.filter(({ chunk }) => left(chunkPartitionOf(maps.map, chunk))),
-        });
-        await chunks.drop(some, () => replica.write(writes));
-        this.#worker.advance(paths.length + some.length);
-        await this.#worker.pause(this.#worker.restMs(runtime.clock.monotonicMs() - beganMs));
-      }
-      if (held.paths.length + held.chunks.length > 0)
-        runtime.log.info("dropped data that belongs to other nodes now", {
-          files: held.paths.length,
-          chunks: held.chunks.length,
-        });
+      // Each batch is checked again when its write is executed: the node may have joined the partition again.
+      const files = await this.#dropAll(pathPages(this.#parts), isLeftFile, (paths) =>
+        replica.write(() => ({ dropped: paths.filter(isLeftFile), droppedChunks: [] })),
+      );
+      const rows = await this.#dropAll(chunkPages(this.#parts), isLeftChunk, (some) =>
+        chunks.drop(some, () => replica.write(() => ({ dropped: [], droppedChunks: some.filter(isLeftChunk) }))),
+      );
+      if (files + rows > 0) runtime.log.info("dropped data that belongs to other nodes now", { files, chunks: rows });
     } catch (error) {
       this.#worker.recordOrThrow(error);
       runtime.log.warn("data that belongs to other nodes now could not be dropped", { why: messageOf(error) });
@@ -158,12 +178,32 @@ export class UnownedDataSweep {
     return paths;
   }
 
-  async #chunksIn(map: ClusterMap, of: (partition: number) => boolean): Promise<readonly OwnedChunk[]> {
-    const chunks: OwnedChunk[] = [];
-    for await (const page of chunkPages(this.#parts)) {
-      for (const { chunk, owner } of page) if (of(chunkPartitionOf(map, chunk))) chunks.push({ chunk, owner });
+  /** Drops the selected rows in batches while it scans, so that it never holds all of them. Returns their number. */
+  async #dropAll<Row>(
+    pages: AsyncIterable<readonly Row[]>,
+    isLeft: (row: Row) => boolean,
+    drop: (rows: readonly Row[]) => Promise<void>,
+  ): Promise<number> {
+    const { clock } = this.#parts.runtime;
+    const found: Row[] = [];
+    let count = 0;
+    const dropDownTo = async (keptMax: number): Promise<void> => {
+      while (found.length > keptMax && !this.#worker.isStopped) {
+        const beganMs = clock.monotonicMs();
+        const batch = found.splice(0, this.#worker.hasClients ? DROP_BUSY_BATCH : DROP_BATCH);
+        await drop(batch);
+        count += batch.length;
+        this.#worker.advance(batch.length);
+        await this.#worker.pause(this.#worker.restMs(clock.monotonicMs() - beganMs));
+      }
+    };
+    for await (const page of pages) {
+      if (this.#worker.isStopped) break;
+      found.push(...page.filter(isLeft));
+      await dropDownTo(DROP_BATCH);
     }
-    return chunks;
+    await dropDownTo(0);
+    return count;
   }
 }
 

@@ -228,11 +228,12 @@ export class CatchUp {
       const sequence = Math.min(through, taken);
       if (sequence > this.#store.cursor(diskId)) await this.#replica.write({ cursors: [{ diskId, sequence }] });
       this.followedCount += Math.max(0, through - after);
+      const isStuck = through <= after;
       after = through;
       // An answer that ends before the log does may have skipped a file that was written again in the meantime.
       const reachedEnd = after >= changes.current && taken === Number.POSITIVE_INFINITY;
       if (reachedEnd) this.#freshness.caughtUp(peer, askedMs);
-      if (after >= end || changes.changes.length === 0) return reachedEnd;
+      if (after >= end || isStuck) return reachedEnd;
     }
     return false;
   }

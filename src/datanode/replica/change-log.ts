@@ -8,16 +8,13 @@ import { NO_BYTES } from "../../core/base/bytes.ts";
 import { nextRunMs } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
-import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../core/limits.ts";
+import { CHANGES_MAX, CHANGES_WAIT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
 import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";
-
-/** An upper bound for the size of an encoded change without its path and head. */
-const CHANGE_OVERHEAD_BYTES = 64;
 
 export class ChangeLog {
   readonly #runtime: Runtime;
@@ -82,19 +79,8 @@ export class ChangeLog {
 
   #read({ after, limit, heads }: Changes): AnswerBody {
     const current = this.#store.sequence;
-    const most = Math.min(limit || CHANGES_MAX, CHANGES_MAX);
-    const rows = this.#store.changesAfter(after, most);
-    const changes: Change[] = [];
-    let sizeBytes = 0;
-    for (const row of rows) {
-      const change = this.#changeOf(row, heads);
-      sizeBytes += CHANGE_OVERHEAD_BYTES + row.path.length * 3 + change.head.length;
-      if (sizeBytes > BATCH_BYTES_MAX && changes.length > 0) break;
-      changes.push(change);
-    }
-    const reachedEnd = changes.length === rows.length && rows.length < most;
-    const last = changes.at(-1)?.sequence ?? after;
-    const through = reachedEnd ? Math.max(current, last) : last;
+    const { changes: rows, through } = this.#store.changesAfter(after, Math.min(limit || CHANGES_MAX, CHANGES_MAX));
+    const changes = rows.map((row) => this.#changeOf(row, heads));
     const { generation, incarnation } = this.#maps;
     const { commits, diskState } = this.#store;
     const ownIncarnation = diskState.incarnations.at(-1)?.id ?? "";
@@ -110,9 +96,8 @@ export class ChangeLog {
     };
   }
 
-  #changeOf({ sequence, path, ballot, head, erased }: StoredChange, heads: boolean): Change {
+  #changeOf({ sequence, path, ballot, head, chosen, erased }: StoredChange, heads: boolean): Change {
     if (erased === true) return { sequence, path, ballot, chosen: true, head: NO_BYTES, erased: true };
-    const { chosen } = this.#replica.accepted(path);
     // Only the replica that proposed a head sends it.
     return { sequence, path, ballot, chosen, head: heads && ballot.node === this.#maps.self ? head : NO_BYTES };
   }

@@ -63,6 +63,7 @@ export class Replica {
   #early: Chosen[] = [];
   readonly #trimmer: VersionTrimmer;
   readonly #watchers = new Set<() => void>();
+  readonly #chunkWatchers: ((rows: NodeWrites["chunks"]) => void)[] = [];
   #scheduled = false;
   #running: Promise<void> = Promise.resolve();
   readonly #onFatal: (error: unknown) => void;
@@ -174,6 +175,11 @@ export class Replica {
   watch(run: () => void): () => void {
     this.#watchers.add(run);
     return () => void this.#watchers.delete(run);
+  }
+
+  /** Calls `run` with the rows that each commit has added to the chunk index. */
+  watchChunks(run: (rows: NodeWrites["chunks"]) => void): void {
+    this.#chunkWatchers.push(run);
   }
 
   /** Resolves when everything submitted so far is committed and answered, hints included. */
@@ -304,6 +310,7 @@ export class Replica {
     if (writes.ceiling !== undefined && writes.ceiling > this.#counter.ceiling) this.#counter.raise(writes.ceiling);
     assert((batch.ceiling ?? 0) <= this.#counter.ceiling, "promises are answered only after their ceiling is durable (P3)");
     this.#executor.committed(batch);
+    for (const run of this.#chunkWatchers) run(writes.chunks);
     for (const { entry } of batch.waiting) if (entry.kind === "write") entry.committed?.();
     const early = this.#early;
     this.#early = [];

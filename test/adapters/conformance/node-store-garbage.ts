@@ -19,22 +19,22 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         expect([store.register("/b"), store.content("/b", "op-2"), store.usage().files]).toEqual([undefined, undefined, 2]);
         const check = (one: NodeStore): void => {
           expect(one.erasures()).toEqual(new Map([[7, { floor, forgotten: 9 }]]));
-          const changes = one.changesAfter(0, 10).map(({ path, sequence, erased = false }) => [path, sequence, erased]);
+          const changes = one.changesAfter(0, 10).changes.map(({ path, sequence, erased = false }) => [path, sequence, erased]);
           expect(changes).toEqual([
             ["/a", 1, false],
             ["/c", 3, false],
             ["/b", 4, true],
           ]);
-          expect(one.changesAfter(1, 1).map(({ path }) => path)).toEqual(["/c"]);
-          expect(one.changesAfter(3, 1)).toMatchObject([{ path: "/b", ballot: floor, erased: true }]);
+          expect(one.changesAfter(1, 1).changes.map(({ path }) => path)).toEqual(["/c"]);
+          expect(one.changesAfter(3, 1).changes).toMatchObject([{ path: "/b", ballot: floor, erased: true }]);
           expect([one.pathsAfter("", 10), one.sequence]).toEqual([["/a", "/c"], 4]);
         };
         check(store);
         const again = reopen?.() ?? store;
         check(again);
         await again.commit(writes({ accepts: [acceptOf("/b", 5)] }));
-        expect(again.changesAfter(3, 10)).toMatchObject([{ path: "/b", sequence: 5 }]);
-        expect(again.changesAfter(3, 10)).toHaveLength(1);
+        expect(again.changesAfter(3, 10).changes).toMatchObject([{ path: "/b", sequence: 5 }]);
+        expect(again.changesAfter(3, 10).changes).toHaveLength(1);
       }));
 
     test("a file may be erased and written again in one commit", () =>
@@ -42,7 +42,7 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         await store.commit(writes({ accepts: [acceptOf("/a", 1)] }));
         const ballot = store.register("/a")?.ballot ?? ABSENT;
         await store.commit(writes({ erased: [{ path: "/a", ballot }], accepts: [acceptOf("/a", 2)] }));
-        expect([store.usage().files, store.changesAfter(0, 10).map(({ path, sequence }) => [path, sequence])]).toEqual([
+        expect([store.usage().files, store.changesAfter(0, 10).changes.map(({ path, sequence }) => [path, sequence])]).toEqual([
           1,
           [["/a", 3]],
         ]);

@@ -10,6 +10,7 @@ import {
   type Trim,
 } from "../../../src/core/datanode-ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../../src/core/register/ballot.ts";
+import { allChangesAfter, isFullPage, PAGE_BYTES } from "../../../src/core/store-page.ts";
 import type { Ballot, Chosen } from "../../../src/core/wire/messages.ts";
 import { LONG } from "../../support/long.ts";
 import { acceptOf, ballotOf, bytes, NODE_MAP, type OpenNodeStore, usingStore, writes } from "./node-writes.ts";
@@ -26,7 +27,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect([store.sequence, store.diskState.ceiling, store.cursor("d")]).toEqual([0, 0, 0]);
         expect(store.diskState.map).toBeUndefined();
         expect(store.diskState.followed).toBeUndefined();
-        expect(store.changesAfter(0, 10)).toEqual([]);
+        expect(store.changesAfter(0, 10).changes).toEqual([]);
       }));
 
     test("a store holds the accepted value of a file, and lists the operations whose bytes it has", () =>
@@ -51,7 +52,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect(store.register("/a")?.head).toEqual(Buffer.from("head of op-5"));
         expect(text(store.current("/a")?.content)).toBe("bytes of op-5");
         expect(text(store.content("/a", "op-5"))).toBe("bytes of op-5");
-        expect(store.changesAfter(0, 10)).toMatchObject([{ path: "/a", ...expected }]);
+        expect(store.changesAfter(0, 10).changes).toMatchObject([{ path: "/a", ...expected }]);
         expect(store.usage().files).toBe(1);
       }));
 
@@ -89,8 +90,24 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
           expect(opened.register("/a")).toMatchObject({ sequence: 3, ballot: ballotOf(5) });
           const contents = ["x", "y", "op-5"].map((operationId) => text(opened.content("/a", operationId)));
           expect(contents).toEqual(["bytes of x", "bytes of y", "bytes of op-5"]);
-          expect(opened.changesAfter(0, 10).map(({ sequence }) => sequence)).toEqual([3]);
+          expect(opened.changesAfter(0, 10).changes.map(({ sequence }) => sequence)).toEqual([3]);
           expect(opened.usage().files).toBe(1);
+        };
+        check(store);
+        if (reopen !== undefined) check(reopen());
+      }));
+
+    test("pages of large heads end at their bound in bytes, and say that more follows", () =>
+      using(async ({ store, reopen }) => {
+        const head = new Uint8Array(PAGE_BYTES / 2);
+        await store.commit(writes({ accepts: [1, 2, 3].map((at) => ({ ...acceptOf(`/${at}`, at), head })) }));
+        const check = (opened: NodeStore): void => {
+          const logged = [0, 2].map((after) => opened.changesAfter(after, 10));
+          expect(logged.map(({ changes, through }) => `${changes.length} to ${through}`)).toEqual(["2 to 2", "1 to 3"]);
+          const pages = [0, 2].flatMap((after) => [opened.rowsAfter(after, 3, 10), opened.headsAfter(after, 10)]);
+          expect(pages.map((page) => page.length)).toEqual([2, 2, 1, 1]);
+          expect(pages.map((page) => isFullPage(page, 10))).toEqual([true, true, false, false]);
+          expect(Array.from(allChangesAfter(opened, 0), ({ path }) => path)).toEqual(["/1", "/2", "/3"]);
         };
         check(store);
         if (reopen !== undefined) check(reopen());
@@ -126,7 +143,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         const none = { content: null };
         await store.commit(writes({ accepts: [acceptOf("/a", 1, { operationId: "x" })] }));
         await store.commit(writes({ accepts: [acceptOf("/a", 2, { operationId: "y", ...none })] }));
-        const before = { register: store.register("/a"), sequence: store.sequence, changes: store.changesAfter(0, 10) };
+        const before = { register: store.register("/a"), sequence: store.sequence, changes: store.changesAfter(0, 10).changes };
         const repaired = (operationId: string) => ({
           path: "/a",
           operationId,
@@ -144,7 +161,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
           expect(open.register("/a")).toMatchObject({ sequence: 2, ballot: ballotOf(2) });
           expect(open.register("/a")?.head).toEqual(Buffer.from("head of y"));
           expect(open.sequence).toBe(before.sequence);
-          expect(open.changesAfter(0, 10).map(({ sequence }) => sequence)).toEqual([2]);
+          expect(open.changesAfter(0, 10).changes.map(({ sequence }) => sequence)).toEqual([2]);
           const rows = open.rowsAfter(BEFORE_ALL_ROWS, open.sequence, 10);
           expect(rows.map(({ operationId, head }) => [operationId, text(head)])).toEqual([
             ["old", "alone old"],
@@ -252,7 +269,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
           await store.commit(writes({ accepts: [acceptOf(path, counter)] }));
         }
         const brief = (after: number, limit: number) =>
-          store.changesAfter(after, limit).map(({ path, sequence }) => `${path} ${sequence}`);
+          store.changesAfter(after, limit).changes.map(({ path, sequence }) => `${path} ${sequence}`);
         expect(brief(0, 10)).toEqual(["/b 2", "/a 3", "/c 4"]);
         expect(brief(0, 2)).toEqual(["/b 2", "/a 3"]);
         expect(brief(3, 10)).toEqual(["/c 4"]);
@@ -310,9 +327,9 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect([store.sequence, store.usage().files]).toEqual([2, 0]);
         expect([store.register("/a"), store.content("/b", "op-2")]).toEqual([undefined, undefined]);
         const again = reopen?.() ?? store;
-        expect([again.sequence, again.usage().files, again.changesAfter(0, 10)]).toEqual([2, 0, []]);
+        expect([again.sequence, again.usage().files, again.changesAfter(0, 10).changes]).toEqual([2, 0, []]);
         await again.commit(writes({ accepts: [acceptOf("/a", 3)] }));
-        expect(again.changesAfter(0, 10)).toMatchObject([{ path: "/a", sequence: 3 }]);
+        expect(again.changesAfter(0, 10).changes).toMatchObject([{ path: "/a", sequence: 3 }]);
       }));
 
     test("any sequence of commits gives the same result as a naive model, before and after a restart", async () => {
@@ -473,7 +490,9 @@ function compare(store: NodeStore, model: readonly ModelRow[]): void {
   expect(store.sequence).toBe(lastOf(model));
   expect(store.usage().files).toBe(newest.length);
   expect(store.pathsAfter("", 10)).toEqual(PATHS.filter((path) => newestOf(model, path) !== undefined).sort(byUtf8));
-  const changes = store.changesAfter(Math.floor(model.length / 2), 2).map((change) => [change.path, ...(shown(change) ?? [])]);
+  const changes = store
+    .changesAfter(Math.floor(model.length / 2), 2)
+    .changes.map((change) => [change.path, ...(shown(change) ?? [])]);
   const expected = newest.filter((row) => row.sequence > Math.floor(model.length / 2)).sort((a, b) => a.sequence - b.sequence);
   expect(changes).toEqual(expected.slice(0, 2).map((row) => [row.path, ...(shown(row) ?? [])]));
 }

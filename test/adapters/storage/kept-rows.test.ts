@@ -91,7 +91,7 @@ test("a change log with too many erasures forgets only the older half", async ()
     ]),
   );
   await store.commit(writes({ erased: [{ path: "/new", ballot: ballotOf(1) }] }));
-  expect(store.changesAfter(0, 1).map(({ sequence }) => store.sequence - sequence + 1)).toEqual([ERASED_KEPT_MAX]);
+  expect(store.changesAfter(0, 1).changes.map(({ sequence }) => store.sequence - sequence + 1)).toEqual([ERASED_KEPT_MAX]);
 });
 
 test("an invalid stripe does not stand in for a copy", async () => {

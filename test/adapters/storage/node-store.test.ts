@@ -125,12 +125,12 @@ test("a failed transaction leaves no changes in the path index", async () => {
     const unwritable = { ...acceptOf("/c", 2), head: JSON.parse("null") };
     const settled = { ...acceptOf("/a", 1), ballot: ballotOf(2) };
     await expect(store.commit(writes({ accepts: [settled, acceptOf("/b", 2), unwritable] }))).rejects.toThrow();
-    expect(store.changesAfter(0, 10).map(({ path, ballot }) => [path, ballot])).toEqual([
+    expect(store.changesAfter(0, 10).changes.map(({ path, ballot }) => [path, ballot])).toEqual([
       ["/a", ballotOf(1)],
       ["/b", ballotOf(1)],
     ]);
     await store.commit(writes({ accepts: [settled] }));
-    expect(store.changesAfter(0, 10).map(({ path, sequence }) => [path, sequence])).toEqual([
+    expect(store.changesAfter(0, 10).changes.map(({ path, sequence }) => [path, sequence])).toEqual([
       ["/b", 2],
       ["/a", 3],
     ]);
@@ -271,7 +271,7 @@ test("a database of the first format, with an index in SQLite, is converted", as
   first.close();
 
   const taken = SqliteNodeStore.open(path, "disk-1");
-  expect(taken.changesAfter(0, 10).map((change) => [change.path, change.sequence])).toEqual([
+  expect(taken.changesAfter(0, 10).changes.map((change) => [change.path, change.sequence])).toEqual([
     ["/a", 2],
     ["/b", 3],
   ]);

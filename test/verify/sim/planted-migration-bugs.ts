@@ -8,8 +8,8 @@ export const MIGRATION_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/migration/unowned-data-sweep.ts", "test/datanode/migration-guards.test.ts", [
     ["the sweep ignores the current map", "maps.numberOfPartition(partition) === undefined &&", "", "comes back"],
-    ["files of a partition that is back are dropped", "left(partitionOf(maps.map, path))", "true", "comes back"],
-    ["chunks of a partition that is back are dropped", "left(chunkPartitionOf(maps.map, chunk))", "true", "comes back"],
+    ["files of a partition that is back are dropped", "paths.filter(isLeftFile)", "paths", "comes back"],
+    ["chunks of a partition that is back are dropped", "some.filter(isLeftChunk)", "some", "comes back"],
     ["joining drops the files of other partitions", "return joined.has(partition);", "return true;", "joining a"],
     ["joining drops new files of other partitions", "isJoined(partitionOf(map, path))", "true", "joining a"],
     ["joining drops the chunks of other partitions", "(map, isJoined)", "(map, () => true)", "joining a"],

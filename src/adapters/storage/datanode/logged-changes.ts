@@ -1,14 +1,19 @@
 /** Reads the change log of a DataNode: the newest entries from memory, older ones from the rows of `accepted` and `erased`. */
 import { assert } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import type { StoredChange, StoredRegister } from "../../../core/datanode-ports.ts";
-import type { Database } from "../sqlite/sqlite.ts";
+import type { ChangePage, StoredChange, StoredRegister } from "../../../core/datanode-ports.ts";
+import { takeChangePage, takePage } from "../../../core/store-page.ts";
+import { type Database, damaged } from "../sqlite/sqlite.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { NodeStatements, RegisterRow } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
 
 /** Recent accepts whose files a DataNode keeps in memory (up to twice as many) for readers that follow its log closely. */
 const RECENT_ACCEPTS = 32_768;
+/** Entries that are examined for one page. Without this bound, one page could pass over millions of replaced values. */
+const EXAMINED_MAX = 4_096;
+/** Entries that are read at a time, without their heads. */
+const STEP_ENTRIES = 64;
 
 /** How the store reads the value behind a log entry. */
 interface Registers {
@@ -48,43 +53,48 @@ export class LoggedChanges {
   }
 
   /** Like NodeStore.changesAfter. `last` is the sequence of the last committed entry. Only called between commits. */
-  after(sequence: number, last: number, limit: number): readonly StoredChange[] {
-    if (sequence >= last) return [];
-    if (this.#recent.covers(sequence)) return this.#recentChanges(sequence, last, limit);
-    return this.#database.reading(() => this.#storedChanges(sequence, last, limit));
+  after(sequence: number, last: number, limit: number): ChangePage {
+    if (sequence >= last) return { changes: [], through: sequence };
+    if (this.#recent.covers(sequence)) {
+      const end = Math.min(last, sequence + EXAMINED_MAX);
+      return takeChangePage(this.#recentChanges(sequence, end), end, limit);
+    }
+    const examined = { through: sequence };
+    const changes = this.#database.reading(() => takePage(this.#storedChanges(examined, last), limit));
+    return takeChangePage(changes, examined.through, limit);
   }
 
-  #storedChanges(after: number, last: number, limit: number): readonly StoredChange[] {
-    const changes: StoredChange[] = [];
-    for (let from = after; changes.length < limit && from < last; ) {
-      const rows = this.#sql.changes.rows(from, last, limit);
-      const erased = this.#garbage.erasedAfter(from, last, limit);
+  /** Reads only the heads of accepted values. It advances `examined` past the entries that it has yielded or skipped. */
+  *#storedChanges(examined: { through: number }, last: number): Generator<StoredChange, undefined> {
+    for (let count = 0; count < EXAMINED_MAX && examined.through < last; count += STEP_ENTRIES) {
+      const rows = this.#sql.changes.rows(examined.through, last, STEP_ENTRIES);
+      const rowsThrough = rows[STEP_ENTRIES - 1]?.[0] ?? last;
+      const erased = this.#garbage.erasedAfter(examined.through, rowsThrough, STEP_ENTRIES);
       // Up to here, both lists are complete.
-      const through = Math.min(
-        rows.length < limit ? last : (rows.at(-1)?.[1] ?? from),
-        erased.length < limit ? last : (erased.at(-1)?.sequence ?? from),
-      );
-      const found: StoredChange[] = erased.filter(({ path }) => this.#index.newest(path) === undefined);
-      for (const [path, ...row] of rows) {
-        if (this.#index.newest(path) === row[0]) found.push({ path, ...this.#registers.decoded(row) });
+      const through = erased[STEP_ENTRIES - 1]?.sequence ?? rowsThrough;
+      const accepts = rows.flatMap(([sequence, path]) => (sequence <= through ? [{ sequence, path }] : []));
+      for (const entry of [...accepts, ...erased].sort((a, b) => a.sequence - b.sequence)) {
+        const { sequence, path } = entry;
+        const newest = this.#index.newest(path);
+        const row = newest === sequence ? this.#sql.register.row(sequence) : undefined;
+        if (row !== undefined) yield { path, ...this.#registers.decoded(row) };
+        else if (newest === sequence) throw damaged(this.#database.path, `accept ${sequence} of ${path} is missing`);
+        else if (newest === undefined) yield* erased.filter((erasure) => erasure === entry);
       }
-      found.sort((a, b) => a.sequence - b.sequence);
-      changes.push(...found.filter(({ sequence }) => sequence <= through).slice(0, limit - changes.length));
-      from = through;
+      examined.through = through;
     }
-    return changes;
   }
 
   /** Readers that follow the log closely are served from memory. */
-  #recentChanges(after: number, last: number, limit: number): readonly StoredChange[] {
-    const changes: StoredChange[] = [];
-    for (let at = after + 1; at <= last && changes.length < limit; at += 1) {
+  *#recentChanges(after: number, last: number): Generator<StoredChange, undefined> {
+    for (let at = after + 1; at <= last; at += 1) {
       const path = this.#recent.at(at);
-      const register = this.#registers.newest(path);
-      if (register?.sequence === at) changes.push({ path, ...register });
-      else if (register === undefined) changes.push(...this.#database.reading(() => this.#garbage.erasedAt(at)));
+      const newest = this.#database.reading(() => this.#index.newest(path));
+      const register = newest === at ? this.#registers.newest(path) : undefined;
+      if (register !== undefined)
+        yield { path, sequence: at, ballot: register.ballot, head: register.head, chosen: register.chosen };
+      else if (newest === undefined) yield* this.#database.reading(() => this.#garbage.erasedAt(at));
     }
-    return changes;
   }
 }
 

@@ -99,15 +99,15 @@ export function nodeStatements(database: Database) {
     contentBytes: database.prepare<[number | null]>("SELECT length(content) FROM accepted WHERE sequence = ?"),
     insert: database.prepare<[]>("INSERT INTO accepted VALUES (?, ?, ?, ?, ?, ?, ?, ?)"),
     isBelow: database.prepare<[number]>("SELECT (configuration, counter, node) < (?, ?, ?) FROM accepted WHERE sequence = ?"),
-    changes: database.prepare<[string, ...RegisterRow]>(
-      `SELECT path, ${REGISTER} FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?`,
+    changes: database.prepare<[number, Path]>(
+      "SELECT sequence, path FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
     ),
     pathsAfter: database.prepare<[number, Path]>("SELECT sequence, path FROM accepted WHERE sequence > ? ORDER BY sequence"),
     rowsAfter: database.prepare<[number, Path, string, Buffer, Buffer | null]>(
-      "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+      "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence",
     ),
     headsAfter: database.prepare<[number, Path, Buffer]>(
-      "SELECT sequence, path, head FROM accepted WHERE sequence > ? ORDER BY sequence LIMIT ?",
+      "SELECT sequence, path, head FROM accepted WHERE sequence > ? ORDER BY sequence",
     ),
     row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
     rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),

@@ -5,6 +5,7 @@ import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { xxHash32 } from "../../../core/base/xxhash.ts";
 import type {
+  ChangePage,
   ChunkRow,
   DiskState,
   Erasure,
@@ -12,7 +13,6 @@ import type {
   NodeStore,
   NodeWrites,
   ShardRow,
-  StoredChange,
   StoredRegister,
   StoredRow,
   StripeRow,
@@ -20,6 +20,7 @@ import type {
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Log } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
+import { takePage } from "../../../core/store-page.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
@@ -357,7 +358,7 @@ export class SqliteNodeStore implements NodeStore {
     return this.#totals.sequence;
   }
 
-  changesAfter(sequence: number, limit: number): readonly StoredChange[] {
+  changesAfter(sequence: number, limit: number): ChangePage {
     assert(
       this.#committing === undefined,
       "the log is only read between commits: otherwise rows that a flush replaces would be missing",
@@ -439,21 +440,20 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
-    const rows = this.#database.reading(() => this.#sql.rowsAfter.rows(after, Math.min(through, this.#totals.sequence), limit));
-    const left = rows.filter(([sequence]) => !this.#index.isTrimmed(sequence));
-    const last = rows.at(-1);
-    if (left.length === 0 && last !== undefined) return this.rowsAfter(last[0], through, limit);
-    return left.map(([sequence, path, operationId, head, content]) => {
+    const stored = this.#sql.rowsAfter.iterate(after, Math.min(through, this.#totals.sequence));
+    const left = stored.filter(([sequence]) => !this.#index.isTrimmed(sequence));
+    const rows = left.map(([sequence, path, operationId, head, content]) => {
       const newest = this.#index.newest(path) === sequence;
       const held = newest ? this.#index.rows(path).map((row) => row.operationId) : undefined;
       return { sequence, path, operationId, head, content, held };
     });
+    return this.#database.reading(() => takePage(rows, limit));
   }
 
   headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[] {
     assert(this.#committing === undefined, "files are only scanned between commits");
-    const rows = this.#database.reading(() => this.#sql.headsAfter.rows(after, limit));
-    return rows.map(([sequence, path, head]) => ({ sequence, path, head }));
+    const rows = this.#sql.headsAfter.iterate(after).map(([sequence, path, head]) => ({ sequence, path, head }));
+    return this.#database.reading(() => takePage(rows, limit));
   }
 
   rowsOf(path: Path): readonly StoredRow[] {

@@ -11,6 +11,7 @@ import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { withIncarnation } from "../../../core/cluster/map/lineage.ts";
 import type {
+  ChangePage,
   ChunkRow,
   DiskState,
   Erasure,
@@ -18,12 +19,12 @@ import type {
   NodeStore,
   NodeWrites,
   ShardRow,
-  StoredChange,
   StoredRow,
   StripeRow,
 } from "../../../core/datanode-ports.ts";
 import type { Timers } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
+import { takeChangePage, takePage } from "../../../core/store-page.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { parseRowName, rowName } from "../../../core/wire/owned-chunk.ts";
@@ -205,9 +206,11 @@ export class MemoryNodeStore implements NodeStore {
     this.diskState = { ...this.diskState, incarnations: withIncarnation(this.diskState.incarnations, incarnation, from) };
   }
 
-  changesAfter(sequence: number, limit: number): readonly StoredChange[] {
+  changesAfter(sequence: number, limit: number): ChangePage {
     assert(!this.isFlushing, "the log is only read between commits: otherwise rows that a flush replaces would be missing");
-    return this.rows.changesAfter(sequence).slice(0, limit);
+    const entries = this.rows.changesAfter(sequence).values();
+    const withoutContent = entries.map((change) => ({ ...change, content: undefined }));
+    return takeChangePage(withoutContent, Math.max(sequence, this.sequence), limit);
   }
 
   pathsAfter(after: string, limit: number): readonly Path[] {
@@ -272,7 +275,7 @@ export class MemoryNodeStore implements NodeStore {
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
     const rows = this.rows.all().filter(({ sequence }) => sequence > after && sequence <= through);
     rows.sort((a, b) => a.sequence - b.sequence);
-    return rows.slice(0, limit).map((row) => this.#stored(row));
+    return takePage(rows, limit).map((row) => this.#stored(row));
   }
 
   headsAfter(after: number, limit: number): readonly StoredRow[] {

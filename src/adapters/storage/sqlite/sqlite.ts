@@ -51,6 +51,8 @@ export interface Statement<Row extends readonly unknown[]> {
   /** The first row. */
   row(...parameters: SqlValue[]): Row | undefined;
   rows(...parameters: SqlValue[]): Row[];
+  /** Reads each row only when it is asked for. Nothing can be written until the iterator has ended or is closed. */
+  iterate(...parameters: SqlValue[]): IteratorObject<Row>;
 }
 
 export interface DatabaseOptions {
@@ -136,6 +138,9 @@ function decodedStatement<Row extends readonly unknown[]>(statement: DriverState
     run: (...parameters) => reader.run(...parameters),
     row: (...parameters) => reader.get(...parameters) as Row | undefined,
     rows: (...parameters) => reader.all(...parameters) as unknown as Row[],
+    *iterate(...parameters) {
+      for (const row of reader.iterate(...parameters)) yield row as Row;
+    },
   };
 }
 
