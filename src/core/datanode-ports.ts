@@ -5,7 +5,7 @@ import type { Inodes } from "./base/inodes.ts";
 import type { AllocateBytes } from "./base/memory/buffer-pool.ts";
 import type { Histogram } from "./base/metrics/histogram.ts";
 import type { ChunkBody, SealedBlob } from "./ports.ts";
-import type { Ballot, ClusterMap, HeardDisk, Run, Stripe } from "./wire/messages.ts";
+import type { Ballot, ClusterMap, FileSystemUse, HeardDisk, Run, Stripe } from "./wire/messages.ts";
 import type { OwnedChunk } from "./wire/owned-chunk.ts";
 import type { ShardName } from "./wire/stripe.ts";
 
@@ -348,5 +348,7 @@ export interface ChunkFiles {
   /** The names of all chunks and shards that have a file, in groups. Files that come or go meanwhile may be missing. */
   list(): AsyncIterable<readonly ChunkId[]>;
   freeBytes(): number;
+  /** Undefined if the file system does not say how much of it is in use. */
+  fileSystem?(): FileSystemUse | undefined;
   inodes(): Inodes;
 }

@@ -114,7 +114,7 @@ export function assemble(given: DataNodeParts): AssembledDataNode {
     },
     follow: (claim) => node.replica.write({ followed: claim }),
     submit: (body, reply) => node.dispatcher.own(body, reply),
-    report: (wasHeard) => node.metrics.report(node.housekeeping.freeBytes, wasHeard),
+    report: (wasHeard) => node.metrics.report(node.housekeeping, wasHeard),
     end: (error) => node.startup.end(error),
   };
   const clusterTime = new ClusterTime(given.runtime.clock, given.store.diskState);

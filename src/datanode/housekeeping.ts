@@ -8,6 +8,7 @@ import { ADAPTIVE } from "../core/cluster/quorum/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC, REUSABLE_BYTES_MIN } from "../core/limits.ts";
 import type { Runtime, SessionState } from "../core/ports.ts";
+import type { FileSystemUse } from "../core/wire/messages.ts";
 import type { Worker } from "../core/workers/worker.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
@@ -61,6 +62,8 @@ export class Housekeeping {
   #lastMs = 0;
   #lastCatchUpMs = 0;
   #freeBytes: number;
+  /** The use of the file system at the last check. */
+  fileSystem: FileSystemUse | undefined;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
@@ -72,6 +75,7 @@ export class Housekeeping {
     });
     this.#forecast = new SpaceForecast(parts);
     this.#freeBytes = parts.files.freeBytes();
+    this.fileSystem = parts.files.fileSystem?.();
   }
 
   /** The free space of the disk at the last check. */
@@ -125,6 +129,7 @@ export class Housekeeping {
   #checkDisk(): void {
     const { store, files, replica, repairs, alarms, audit } = this.#parts;
     this.#freeBytes = files.freeBytes();
+    this.fileSystem = files.fileSystem?.();
     store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.

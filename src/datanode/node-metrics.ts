@@ -14,6 +14,7 @@ import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import { databaseBytesOf } from "./garbage/low-space.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
+import { type DiskCheck, usedSpaceOf } from "./health/disk-usage.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
 import type { NodeReport } from "./membership/heartbeats.ts";
@@ -124,7 +125,7 @@ export class NodeMetrics {
   }
 
   /** The report for the next heartbeat. `wasHeard` says whether the previous heartbeat reached the SuperNode. */
-  report(freeBytes: number, wasHeard: boolean): NodeReport {
+  report({ freeBytes, fileSystem }: DiskCheck, wasHeard: boolean): NodeReport {
     const { store } = this.#parts;
     return {
       load: {
@@ -135,7 +136,8 @@ export class NodeMetrics {
       },
       health: this.#parts.ownHealth.report(),
       copyBytes: this.#parts.store.copyBytes(),
-      usedBytes: this.#parts.store.usage().bytes,
+      ...usedSpaceOf(store.usage().bytes, fileSystem),
+      fileSystem,
       badCopiesFound: this.#parts.copyFaults.foundCount,
       olderCopiesFound: this.#parts.copyFaults.olderCount,
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,

@@ -227,6 +227,8 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       opsPerSec,
       catchingUp: heartbeat?.catchingUp ?? 0,
       usedBytes: heartbeat?.usedBytes ?? 0,
+      savedBytes: heartbeat?.savedBytes,
+      fileSystem: heartbeat?.fileSystem,
       badCopiesFound: heartbeat?.badCopiesFound ?? 0,
       olderCopiesFound: heartbeat?.olderCopiesFound ?? 0,
       badCopiesRepaired: heartbeat?.badCopiesRepaired ?? 0,

@@ -1,4 +1,5 @@
 /** `qdfs import DIR`: copies all of a stopped MinIO's directory into any cluster. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -7,8 +8,8 @@ import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
+import { totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
-import { canHoldBytes } from "../../core/doctor/storage.ts";
 import { LEVEL_NOTICE } from "../../frontends/buckets/leading-slashes.ts";
 import { author } from "../../host/local/author.ts";
 import { asLocalFailure } from "../../host/local/local-failure.ts";
@@ -62,7 +63,7 @@ export async function importDirectory(
     let survey = await move.checkPolicies(await move.survey(), client);
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
-    const roomBytes = (await client.status()).nodes.reduce((sum, node) => sum + canHoldBytes(node) - node.usedBytes, 0);
+    const { roomBytes } = totalSpaceOf((await client.status()).nodes);
     await move.requireRoom(survey, client, roomBytes, `add a disk (${ADDING_GUIDE}), or free some space`);
     survey = await move.verify(survey);
     move.requireNoObstacles();

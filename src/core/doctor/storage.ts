@@ -5,6 +5,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { shortagesOf } from "../cluster/capacity/room.ts";
 import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
+import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { ALARM_KINDS, type AlarmKind, alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
@@ -47,12 +48,6 @@ function canDrainFullest(map: Observations["map"], nodes: readonly NodeStatus[])
   const [fullest] = nodes.filter(({ node }) => node.state === NodeState.UP).toSorted((a, b) => a.freeBytes - b.freeBytes);
   if (fullest === undefined || !canDrain(map, fullest.node.number)) return false;
   return shortagesOf(map, withStanding(map, fullest.node.number, Standing.DRAINING), nodes).length === 0;
-}
-
-/** What a DataNode can hold. Its disk may contain other data, too, so this can be far less than the size of the disk. */
-export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: NodeStatus): number {
-  const unused = Math.max(0, freeBytes - FREE_BYTES_MIN);
-  return usedBytes + (capacityBytes === 0 ? unused : Math.max(0, Math.min(unused, capacityBytes - usedBytes)));
 }
 
 function roomFinding(

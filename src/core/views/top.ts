@@ -1,11 +1,12 @@
 /** `qdfs top`: the cluster on one screen. Pure. */
+
 import { type Column, tableLines } from "../base/table.ts";
 import { formatCount, formatFiles, formatMany, formatSize } from "../base/units.ts";
+import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { asReported } from "../cluster/health/health.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
 import { exposures, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
-import { canHoldBytes } from "../doctor/storage.ts";
 import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
 import { copiedShare, nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";

@@ -787,6 +787,8 @@ export interface Vouch {
   readonly repairBytes?: number;
   /** The shards will replace whole copies, so they may take half of that space. */
   readonly encoding?: boolean;
+  /** Nobody has asked for this work, and it is not urgent. So the shards must not cause automatic purging. */
+  readonly sparesTrash?: boolean;
 }
 
 export interface Vouched {
@@ -1857,7 +1859,12 @@ export interface HeartbeatRequest {
   readonly load: NodeLoad;
   readonly mapVersion: number;
   readonly mapGeneration: number;
+  /** the space that its data takes on the disk */
   readonly usedBytes: number;
+  /** how much larger its data is than that, because the file system compresses it */
+  readonly savedBytes?: number;
+  /** absent: unknown */
+  readonly fileSystem?: FileSystemUse | null;
   readonly capacityBytes: number;
   readonly freeBytes: number;
   /** it refuses chunks, because too few inodes are free */
@@ -2029,6 +2036,16 @@ export interface HeartbeatReply {
   readonly loads: readonly NodeLoad[];
   /** set if the heartbeat was ignored, because one with this serial had arrived before */
   readonly newestSerial?: number;
+  /** the current rebalancing follows from a command, so it may cause automatic purging */
+  readonly movesRequested?: boolean;
+}
+
+/** The file system of a DataNode's chunks. */
+export interface FileSystemUse {
+  /** DataNodes of one host share their space if this is the same */
+  readonly device: string;
+  /** by all programs, as `df` shows it */
+  readonly usedBytes: number;
 }
 
 /** What a listing shows. */
@@ -2292,6 +2309,10 @@ export interface NodeStatus {
   readonly opsPerSec: number;
   readonly catchingUp: number;
   readonly usedBytes: number;
+  /** as in HeartbeatRequest */
+  readonly savedBytes?: number;
+  /** as in HeartbeatRequest */
+  readonly fileSystem?: FileSystemUse | null;
   /** partitions that it is a replica of */
   readonly partitions: number;
   /** since its process started */
@@ -3350,6 +3371,7 @@ export interface Messages {
   readonly Alarm: Alarm;
   readonly PeerTimes: PeerTimes;
   readonly HeartbeatReply: HeartbeatReply;
+  readonly FileSystemUse: FileSystemUse;
   readonly ListRequest: ListRequest;
   readonly ListEntry: ListEntry;
   readonly ListReply: ListReply;

@@ -23,6 +23,7 @@ import {
 } from "../../core/limits.ts";
 import type { Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { diskUsageOf } from "../health/disk-usage.ts";
 import { type Candidate, CandidateScan, isStored, type ScanParts, type Target } from "./candidate-scan.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
@@ -189,8 +190,8 @@ export class AutoPurge {
   }
 
   #space(): Space {
-    const { files, store } = this.#parts;
-    return spaceOf(store.usage().bytes + store.reusableBytes(), files.freeBytes());
+    const { usedBytes, freeBytes } = diskUsageOf(this.#parts, this.#parts.store.reusableBytes());
+    return spaceOf(usedBytes, freeBytes);
   }
 
   /** Whether chunks have to wait, or are refused. */

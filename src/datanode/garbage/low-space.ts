@@ -1,6 +1,7 @@
 /** When a disk counts as low, and how much automatic purging has to free on it (P60). Pure. */
+import { purgeBelowBytes } from "../../core/cluster/capacity/headroom.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
-import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../core/limits.ts";
+import { FREE_BYTES_MIN } from "../../core/limits.ts";
 
 export interface Space {
   /** What the DataNode could hold. Data of other programs on the same disk does not count. */
@@ -14,11 +15,11 @@ export interface Space {
   readonly tightBytes: number;
 }
 
-/** A disk is kept clear of the warnings about low space, unless that would take more than a quarter of it. */
+/** `heldBytes` is the space that the DataNode takes on the disk, after compression. */
 export function spaceOf(heldBytes: number, freeBytes: number): Space {
   const spareBytes = freeBytes - FREE_BYTES_MIN;
   const usableBytes = Math.max(0, heldBytes + spareBytes);
-  const lowBytes = Math.max(usableBytes / 8, Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES));
+  const lowBytes = purgeBelowBytes(usableBytes);
   const tightBytes = Math.min(lowBytes / 4, FREE_BYTES_MIN / 2);
   return { usableBytes, spareBytes, lowBytes, goalBytes: lowBytes + lowBytes / 8, tightBytes };
 }

@@ -2,10 +2,12 @@
  * Keeps catch-up, migrations and the rebuilding of shards out of the disk's headroom (cluster/headroom.ts). They ask here before
  * they store bytes that this node has never had. Replacing a damaged copy needs no permission.
  */
+
 import { QdfsError } from "../../core/base/errors.ts";
 import { ENCODING_HEADROOM, formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
 import type { Alarms } from "./alarms.ts";
+import { diskUsageOf } from "./disk-usage.ts";
 
 const WAITING = `missing copies or shards are not stored here for now: ${formatHeadroom(REPAIR_HEADROOM)}`;
 
@@ -13,7 +15,7 @@ type WriteKind = "file" | "inline" | "encoding";
 
 export interface RepairSpaceParts {
   readonly store: Pick<NodeStore, "usage" | "reusableBytes">;
-  readonly files: Pick<ChunkFiles, "freeBytes">;
+  readonly files: Pick<ChunkFiles, "freeBytes" | "fileSystem">;
   readonly alarms: Alarms;
 }
 
@@ -83,7 +85,6 @@ export class RepairSpace {
   }
 
   #measure(headroom = REPAIR_HEADROOM): number {
-    const { files, store } = this.#parts;
-    return spareBytes({ usedBytes: store.usage().bytes, freeBytes: files.freeBytes() }, headroom) - this.#writingBytes;
+    return spareBytes(diskUsageOf(this.#parts), headroom) - this.#writingBytes;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { isOperatingFailure } from "../../core/base/errors.ts";
-import { canHoldBytes } from "../../core/doctor/storage.ts";
+import { totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import type { Clock } from "../../core/ports.ts";
 import { NodeState, type StatusReply } from "../../core/wire/messages.ts";
 import type { Quota } from "./quotas.ts";
@@ -55,8 +55,8 @@ export class SpaceMeter {
     const { k = 0, m = 0 } = this.#client.map.storage ?? {};
     const diskBytesPerByte = k > 0 ? (k + m) / k : policy.n;
     const up = nodes.filter(({ node }) => node.state !== NodeState.DOWN);
-    const totalBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0) / diskBytesPerByte;
-    const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0) / diskBytesPerByte;
-    return { totalBytes: Math.floor(totalBytes), freeBytes: Math.floor(Math.max(0, totalBytes - usedBytes)), files };
+    const { usedBytes, roomBytes } = totalSpaceOf(up);
+    const totalBytes = Math.floor((usedBytes + roomBytes) / diskBytesPerByte);
+    return { totalBytes, freeBytes: Math.floor(roomBytes / diskBytesPerByte), files };
   }
 }

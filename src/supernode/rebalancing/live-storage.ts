@@ -10,6 +10,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
+import { bytesOnDisk } from "../../core/cluster/capacity/headroom.ts";
 import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../core/cluster/capacity/storage-plan.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -106,9 +107,9 @@ export class LiveStorage {
    */
   #requireRoomForCopies({ nodes }: ClusterMap): void {
     for (const { number } of nodes) {
-      const { storage, freeBytes = 0, usedBytes = 0, capacityBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
+      const { storage, freeBytes = 0, usedBytes = 0, savedBytes, capacityBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
       if (!storage?.codedBytes) continue;
-      const growthBytes = storage.codedBytes - storage.shardBytes;
+      const growthBytes = Math.round(bytesOnDisk({ usedBytes, savedBytes, freeBytes }, storage.codedBytes - storage.shardBytes));
       const needBytes = growthBytes + roomToKeepBytes(usedBytes + growthBytes);
       const exceedsCapacity = capacityBytes > 0 && growthBytes > 0 && usedBytes + growthBytes > capacityBytes;
       if (needBytes <= freeBytes && !exceedsCapacity) continue;

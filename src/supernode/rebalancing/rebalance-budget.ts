@@ -3,7 +3,7 @@
  * chunks over the partitions, so each is taken to have the average size. If that is wrong, the DataNode itself stops the copying.
  */
 import type { NodeNumber } from "../../core/base/ids.ts";
-import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
+import { bytesOnDisk, logicalBytesOf, MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
 import { averagePartitionBytes } from "../../core/cluster/capacity/room.ts";
 import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
@@ -26,7 +26,7 @@ export class MoveBudget {
     this.#dead = deadOf(map);
     const heldBytes = (node: NodeNumber): number | undefined => {
       const report = heartbeat(node);
-      return report && report.usedBytes - (report.storage?.shardBytes ?? 0);
+      return report && logicalBytesOf(report) - (report.storage?.shardBytes ?? 0);
     };
     this.partitionBytes = averagePartitionBytes(map, heldBytes, justJoined.length);
     this.#charge([...justJoined, ...map.partitions.flatMap(joiningIn)]);
@@ -53,7 +53,8 @@ export class MoveBudget {
     const usage = this.#heartbeat(node);
     const replacesDead = this.#map.partitions[partition]?.sets[0]?.nodes.some((replica) => this.#dead.has(replica));
     return (
-      usage === undefined || count * this.partitionBytes <= spareBytes(usage, replacesDead ? REPAIR_HEADROOM : MOVE_HEADROOM)
+      usage === undefined ||
+      bytesOnDisk(usage, count * this.partitionBytes) <= spareBytes(usage, replacesDead ? REPAIR_HEADROOM : MOVE_HEADROOM)
     );
   }
 }

@@ -25,12 +25,13 @@ import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../../core/ports.ts";
 import { RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
+import type { FileSystemUse } from "../../../core/wire/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
-import { diskSpace } from "../files/disk-space.ts";
+import { diskSpace, diskUsedBytes } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { GroupFlush } from "../files/group-flush.ts";
 import { InodeCounter } from "../files/inodes.ts";
@@ -77,6 +78,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #rounds: GroupFlush;
   readonly #cached = new CachedReader();
   readonly #inodes: InodeCounter;
+  readonly #device: string;
   #serial = 0;
   #supportsWriteOut = true;
   /** The modification time of the staged file that caused the last search for leftovers. */
@@ -107,6 +109,7 @@ export class DiskChunkFiles implements ChunkFiles {
     rmSync(this.#incoming, { recursive: true, force: true });
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
+    this.#device = String(statSync(this.#chunks).dev);
     const there = new Set(readdirSync(this.#chunks));
     for (const prefix of PREFIXES) if (!there.has(prefix)) mkdirSync(join(this.#chunks, prefix));
     for (const path of [this.#chunks, dataDir]) syncDirectoryNow(path);
@@ -269,6 +272,11 @@ export class DiskChunkFiles implements ChunkFiles {
 
   freeBytes(): number {
     return this.#measure(() => diskSpace(this.#chunks).freeBytes);
+  }
+
+  fileSystem(): FileSystemUse | undefined {
+    const usedBytes = this.#measure(() => diskUsedBytes(this.#chunks));
+    return usedBytes === undefined ? undefined : { device: this.#device, usedBytes };
   }
 
   inodes(): Inodes {

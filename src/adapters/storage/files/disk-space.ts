@@ -16,9 +16,20 @@ export function diskSpace(path: string): DiskSpace {
   return spaceIn(statfsSync(path));
 }
 
-export function spaceIn(stats: StatsFs & { readonly frsize?: number }): DiskSpace {
-  // Blocks are counted in frsize. bsize is the best size of a transfer: 256 times as much on virtiofs and some NFS mounts.
-  const blockBytes = Number(stats.frsize || stats.bsize);
+/** What all programs use of the file system. Undefined if it does not say, like some network and FUSE file systems. */
+export function diskUsedBytes(path: string): number | undefined {
+  const stats = statfsSync(path);
+  const usedBytes = (Number(stats.blocks) - Number(stats.bfree)) * blockBytesOf(stats);
+  return usedBytes > 0 && Number.isSafeInteger(usedBytes) ? usedBytes : undefined;
+}
+
+/** Blocks are counted in frsize. bsize is the best size of a transfer: 256 times as much on virtiofs and some NFS mounts. */
+function blockBytesOf(stats: StatsFs & { readonly frsize?: number }): number {
+  return Number(stats.frsize || stats.bsize);
+}
+
+export function spaceIn(stats: StatsFs): DiskSpace {
+  const blockBytes = blockBytesOf(stats);
   return { sizeBytes: Number(stats.blocks) * blockBytes, freeBytes: Number(stats.bavail) * blockBytes };
 }
 

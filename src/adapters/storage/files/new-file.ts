@@ -1,9 +1,10 @@
 /**
  * A file that is written once, from start to end. Large pieces bypass the page cache (O_DIRECT) if the file system and the
  * alignment of the memory allow it. A cached copy would be flushed at once and rarely read soon. It would also cost more CPU time
- * than everything else about a chunk, and evict the pages of the registers.
+ * than everything else about a chunk, and evict the pages of the registers. Btrfs is the exception, because it compresses only
+ * what goes through the cache.
  */
-import { closeSync, constants, fstatSync, fsync, ftruncate, open, openSync, read, write } from "node:fs";
+import { closeSync, constants, fstatSync, fsync, ftruncate, open, openSync, read, statfsSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { systemCode } from "./file-failure.ts";
 
@@ -26,6 +27,11 @@ const flushInPool = promisify(fsync);
 const WRITE_OUT_BYTES_MAX = 2 ** 22;
 /** All calls of `writeOut` share this buffer, because nobody looks at its bytes. */
 let scratch: Uint8Array | undefined;
+
+/** The type that `statfs` reports for Btrfs. */
+const BTRFS_TYPE = 0x9123683e;
+/** A process usually writes to one file system, and `statfs` may be a call over the network. */
+let lastDevice: { readonly dev: number; readonly isBtrfs: boolean } | undefined;
 
 export class NewFile {
   readonly #path: string;
@@ -121,11 +127,17 @@ export class NewFile {
     }
   }
 
+  #isOnBtrfs(): boolean {
+    const { dev } = fstatSync(this.#file);
+    if (lastDevice?.dev !== dev) lastDevice = { dev, isBtrfs: statfsSync(this.#path).type >>> 0 === BTRFS_TYPE };
+    return lastDevice.isBtrfs;
+  }
+
   /** Returns how many bytes were written, counted from the start of the piece. */
   async #appendDirectly(piece: Uint8Array): Promise<number> {
     const length = wholeBlocks(piece.length);
     if (length < DIRECT_BYTES_MIN || wholeBlocks(piece.byteOffset) !== piece.byteOffset) return 0;
-    if (wholeBlocks(this.#sizeBytes) !== this.#sizeBytes) return 0;
+    if (wholeBlocks(this.#sizeBytes) !== this.#sizeBytes || this.#isOnBtrfs()) return 0;
     try {
       this.#direct ??= openSync(this.#path, constants.O_WRONLY | (constants.O_DIRECT ?? 0));
       const { bytesWritten } = await writeInPool(this.#direct, piece, 0, length, this.#sizeBytes);

@@ -1,5 +1,5 @@
 /** How much of a disk repair and rebalancing may use. The rest, the headroom, is kept for the writes of clients. Pure. */
-import { FREE_BYTES_MIN } from "../../limits.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../limits.ts";
 
 /** The leader begins no move that would leave less than this share of a DataNode's space free. */
 export const MOVE_HEADROOM = 0.1;
@@ -9,8 +9,29 @@ export const REPAIR_HEADROOM = 0.05;
 export const ENCODING_HEADROOM = REPAIR_HEADROOM / 2;
 
 export interface DiskUsage {
+  /** The space that a DataNode's data takes on its disk. */
   readonly usedBytes: number;
   readonly freeBytes: number;
+  /** How much larger the data is than `usedBytes`, because the file system compresses it. */
+  readonly savedBytes?: number | undefined;
+}
+
+/** The size of a DataNode's data before compression. Sizes of files, chunks and shards can only be compared with this. */
+export function logicalBytesOf({ usedBytes, savedBytes = 0 }: DiskUsage): number {
+  return usedBytes + savedBytes;
+}
+
+/** The space that data of this size takes on the disk, if it compresses like the data that is there. */
+export function bytesOnDisk(usage: DiskUsage, logicalBytes: number): number {
+  return usage.savedBytes ? (logicalBytes * usage.usedBytes) / logicalBytesOf(usage) : logicalBytes;
+}
+
+/**
+ * Automatic purging begins when less than this can be written (P60). It keeps a disk clear of the warnings about low space, unless
+ * that would take more than a quarter of it.
+ */
+export function purgeBelowBytes(usableBytes: number): number {
+  return Math.max(usableBytes / 8, Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES));
 }
 
 /** The bytes that fit before the headroom begins; negative inside it. Other programs' files on the disk do not count as space. */

@@ -11,10 +11,14 @@ import type { ClusterMap, NodeStatus } from "../../wire/messages.ts";
 import { movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
 import { deadOf } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
-import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
+import { bytesOnDisk, logicalBytesOf, MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
 import { withHolders } from "./holders.ts";
+import { fileSystemOf } from "./total-space.ts";
 
-export type DiskReport = Pick<NodeStatus, "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "shardBytes">;
+export type DiskReport = Pick<
+  NodeStatus,
+  "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "shardBytes" | "savedBytes" | "fileSystem"
+>;
 
 /** A DataNode that cannot take its share. */
 export interface Shortage {
@@ -53,7 +57,7 @@ export function averagePartitionBytes(
 export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): readonly Shortage[] {
   const up = upIn(map);
   const known = reports.filter(({ node, usedBytes, freeBytes }) => up.has(node.number) && usedBytes + freeBytes > 0);
-  const held = new Map(known.map(({ node, usedBytes, shardBytes = 0 }) => [node.number, usedBytes - shardBytes]));
+  const held = new Map(known.map((report) => [report.node.number, logicalBytesOf(report) - (report.shardBytes ?? 0)]));
   const partitionBytes = averagePartitionBytes(map, (node) => held.get(node));
   const ended = withChangesEnded(target);
   const moves = movesOf(ended);
@@ -68,7 +72,7 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
     // What a DataNode holds beyond its share may be left from earlier moves, and is then reused or deleted.
     const surplusBytes = Math.max(0, (held.get(report.node.number) ?? 0) - assigned(report) * partitionBytes);
     const shardBytes = (placesThen(report) - placesNow(report)) * placeBytes;
-    return (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes;
+    return bytesOnDisk(report, (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes);
   };
   return byDisk(known).flatMap((disk) =>
     disk.flatMap((report) => {
@@ -80,10 +84,11 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   );
 }
 
-/** Groups the DataNodes that seem to share a file system: they report the same free space, and their data fits on one disk. */
+/** Groups the DataNodes that share a file system, or seem to: they have the same free space, and their data fits on one disk. */
 function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[])[] {
   const alike = groupBy(reports, ({ node, capacityBytes }) => `${node.hostId || node.number} ${capacityBytes}`);
   return [...alike.values()].flatMap((group) => {
+    if (new Set(group.map((report) => fileSystemOf(report) ?? report.node.number)).size === 1) return [group];
     const free = group.map(({ freeBytes }) => freeBytes);
     const capacityBytes = group[0]?.capacityBytes ?? 0;
     const hasSameFree = Math.max(...free) - Math.min(...free) <= SAME_DISK_TOLERANCE * capacityBytes;

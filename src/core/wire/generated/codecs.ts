@@ -1484,7 +1484,7 @@ function writeRecordedStripe(w: DirectWriter, m: Message): void {
   if (m.hasCopy != null) w.uint32(24).bool(m.hasCopy);
 }
 function readVouch(r: StrictReader, outer: number): Message {
-  const m: Message = { shards: [], verify: false, repairBytes: 0, encoding: false };
+  const m: Message = { shards: [], verify: false, repairBytes: 0, encoding: false, sparesTrash: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1492,6 +1492,7 @@ function readVouch(r: StrictReader, outer: number): Message {
       case 16: m.verify = r.bool(); break;
       case 24: m.repairBytes = r.uint32(); break;
       case 32: m.encoding = r.bool(); break;
+      case 80: m.sparesTrash = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1503,6 +1504,7 @@ function writeVouch(w: DirectWriter, m: Message): void {
   if (m.verify != null) w.uint32(16).bool(m.verify);
   if (m.repairBytes != null) w.uint32(24).uint32(m.repairBytes);
   if (m.encoding != null) w.uint32(32).bool(m.encoding);
+  if (m.sparesTrash != null) w.uint32(80).bool(m.sparesTrash);
 }
 function readVouched(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [] };
@@ -3556,7 +3558,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3565,6 +3567,8 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 24: m.mapVersion = r.uint64(); break;
       case 32: m.mapGeneration = r.uint32(); break;
       case 40: m.usedBytes = r.uint64(); break;
+      case 880: m.savedBytes = r.uint64(); break;
+      case 890: m.fileSystem = m.fileSystem == null && !r.merges ? readFileSystemUse(r, r.enter()) : r.merged(tag, m.fileSystem, readFileSystemUse); break;
       case 48: m.capacityBytes = r.uint64(); break;
       case 56: m.freeBytes = r.uint64(); break;
       case 760: m.lacksInodes = r.bool(); break;
@@ -3644,6 +3648,8 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
   if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
   if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
+  if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
+  if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0 };
@@ -3828,13 +3834,14 @@ function writePeerTimes(w: DirectWriter, m: Message): void {
   if (m.acceptDeviationMs != null) w.uint32(41).double(m.acceptDeviationMs);
 }
 function readHeartbeatReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], newestSerial: 0 };
+  const m: Message = { map: null, loads: [], newestSerial: 0, movesRequested: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 18: m.loads.push(readNodeLoad(r, r.enter())); break;
       case 24: m.newestSerial = r.uint64(); break;
+      case 80: m.movesRequested = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3845,6 +3852,24 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.map != null) { w.uint32(10).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
   if (m.loads != null) for (const value of m.loads) { w.uint32(18).fork(); writeNodeLoad(w, value); w.ldelim(); }
   if (m.newestSerial != null) w.uint32(24).uint64(m.newestSerial);
+  if (m.movesRequested != null) w.uint32(80).bool(m.movesRequested);
+}
+function readFileSystemUse(r: StrictReader, outer: number): Message {
+  const m: Message = { device: "", usedBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.device = r.string(); break;
+      case 16: m.usedBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileSystemUse(w: DirectWriter, m: Message): void {
+  if (m.device != null) w.uint32(10).string(m.device);
+  if (m.usedBytes != null) w.uint32(16).uint64(m.usedBytes);
 }
 function readListRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, withoutMoved: false, known: "" };
@@ -4294,7 +4319,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4306,6 +4331,8 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 49: m.opsPerSec = r.double(); break;
       case 56: m.catchingUp = r.uint64(); break;
       case 64: m.usedBytes = r.uint64(); break;
+      case 880: m.savedBytes = r.uint64(); break;
+      case 890: m.fileSystem = m.fileSystem == null && !r.merges ? readFileSystemUse(r, r.enter()) : r.merged(tag, m.fileSystem, readFileSystemUse); break;
       case 72: m.partitions = r.uint32(); break;
       case 160: m.badCopiesFound = r.uint64(); break;
       case 168: m.badCopiesRepaired = r.uint64(); break;
@@ -4358,6 +4385,8 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
   if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
   if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
+  if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
+  if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -6181,6 +6210,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Alarm: { read: readAlarm, write: writeAlarm },
   PeerTimes: { read: readPeerTimes, write: writePeerTimes },
   HeartbeatReply: { read: readHeartbeatReply, write: writeHeartbeatReply },
+  FileSystemUse: { read: readFileSystemUse, write: writeFileSystemUse },
   ListRequest: { read: readListRequest, write: writeListRequest },
   ListEntry: { read: readListEntry, write: writeListEntry },
   ListReply: { read: readListReply, write: writeListReply },

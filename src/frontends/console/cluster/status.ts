@@ -4,6 +4,7 @@ import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
 import { formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
+import { canHoldBytes, totalSpaceOf } from "../../../core/cluster/capacity/total-space.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
 import { lacksReplicas } from "../../../core/cluster/health/health.ts";
@@ -18,7 +19,6 @@ import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, headline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
-import { canHoldBytes } from "../../../core/doctor/storage.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
@@ -70,11 +70,9 @@ function capacityOf({ map, status }: Observations): Status["capacity"] {
   const up = status?.nodes.filter(({ node, version }) => node.state !== NodeState.DOWN && version !== "") ?? [];
   if (up.length === 0) return null;
   const { k = 0, m = 0 } = map.storage ?? {};
-  const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0);
-  const capacityBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0);
-  const roomBytes = Math.floor((capacityBytes - usedBytes) / (k > 0 ? (k + m) / k : map.policy.n));
-  const hosts = up.flatMap(({ node }) => node.hostId || []);
-  return { usedBytes, capacityBytes, roomBytes, nodes: up.length, mayShareDisks: new Set(hosts).size < hosts.length };
+  const total = totalSpaceOf(up);
+  const roomBytes = Math.floor(total.roomBytes / (k > 0 ? (k + m) / k : map.policy.n));
+  return { ...total, capacityBytes: total.usedBytes + total.roomBytes, roomBytes, nodes: up.length };
 }
 
 function shownForecast(observations: Observations): Status["forecast"] {

@@ -95,7 +95,7 @@ export interface Capacity {
   readonly capacityBytes: number;
   /** How many bytes of files still fit, given the number of copies or the erasure code. */
   readonly roomBytes: number;
-  /** Some DataNodes run on the same machine. If they share a disk, its free space is counted for each of them. */
+  /** A machine has several file systems. If they share a pool, its free space is counted for each of them. */
   readonly mayShareDisks: boolean;
 }
 

@@ -146,13 +146,13 @@ function LastBackup({ backup: { newest, hasProblem }, isNeeded }: { readonly bac
   );
 }
 
-/** Nodes that share a disk each count its free space, so their sum is only an upper limit. */
+/** The file systems of one machine may share their free space, so their sum is only an upper limit. */
 function TotalCapacity({ capacity, all }: { readonly capacity: Capacity; readonly all: number }) {
   const { usedBytes, capacityBytes, roomBytes, nodes, mayShareDisks } = capacity;
   const done = usedBytes / Math.max(1, capacityBytes);
   const isFull = done >= NEARLY_FULL;
   return (
-    <dd class={isFull ? "warning" : ""} title={mayShareDisks ? "Nodes that share a disk each count its free space." : undefined}>
+    <dd class={isFull ? "warning" : ""} title={mayShareDisks ? "File systems in one pool each count its free space." : undefined}>
       {mayShareDisks && "up to "}
       {formatSize(capacityBytes)}
       {isFull && ", nearly full"}
