@@ -73,7 +73,7 @@ export class Tour {
     await this.#all(`
       user policy reading ~/policy; user add anna --policy reading; user group staff --add anna; user key anna --ttl 90d
       user ls; user show anna; user can anna GetObject tree/small; user can anna PutObject tree/small; user secret anna
-      bucket access tree; provision --bucket provided; bucket set provided --strict on
+      bucket access tree; provision --bucket provided; bucket set provided --strict on; bucket set provided --leading-slashes drop
       user export ~/users; user disable anna; user rm anna; user import ~/users --dry-run`);
   }
 
