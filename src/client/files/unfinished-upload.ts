@@ -4,7 +4,7 @@
  */
 
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
-import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { isOperatingFailure, lostRace, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { uploadName } from "../../core/base/register-name.ts";
 import { isLive } from "../../core/register/head.ts";
@@ -17,6 +17,9 @@ import { inlineContent, type ReadPorts, readStrong } from "./read.ts";
 
 type UploadPorts = MutatePorts & ReadPorts & LevelPorts;
 
+/** A put renews an upload that is older than this. So of several puts that resume it at once, only one has to write. */
+const RENEW_AFTER_MS = 3_600_000;
+
 export interface UnfinishedUpload {
   readonly register: Path;
   readonly upload: string;
@@ -24,22 +27,21 @@ export interface UnfinishedUpload {
   readonly isOld: boolean;
 }
 
-/** Finds the upload with this key, or begins it. */
+/** Begins the upload with this key, or finds and renews it, so that it does not expire during the put. */
 export async function openUpload(ports: UploadPorts, path: Path, key: string, by: string): Promise<UnfinishedUpload> {
   const register = uploadName(path, sha256(new TextEncoder().encode(key)).slice(0, 16));
   for (;;) {
     const request = { path: register, version: 0, want: "content", budgetMs: ports.holder.budgetMs } as const;
     const read = await readStrong(ports, request);
-    if (isLive(read.head)) {
-      const upload = new TextDecoder().decode(await inlineContent(ports, request, read, read.head.current));
-      return { register, upload, isOld: true };
-    }
-    const upload = ports.runtime.random.hex(16);
+    const old = isLive(read.head) ? read.head.current : undefined;
+    const upload = old ? new TextDecoder().decode(await inlineContent(ports, request, read, old)) : ports.runtime.random.hex(16);
+    const opened = { register, upload, isOld: old !== undefined };
+    if (old && ports.holder.time.nowMs() - old.writtenAtMs < RENEW_AFTER_MS) return opened;
     try {
-      await beginUpload(ports, { register, upload }, by, { absent: true, version: 0, random: "" });
-      return { register, upload, isOld: false };
+      await beginUpload(ports, opened, by, { absent: !old, version: old?.version ?? 0, random: old?.operation.random ?? "" });
+      return opened;
     } catch (error) {
-      if (codeOf(error) !== "ALREADY_EXISTS") throw error; // another process has begun the same upload
+      if (!lostRace(error)) throw error; // the upload has expired, or another process has begun or renewed it
     }
   }
 }
