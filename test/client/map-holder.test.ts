@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { ControlServers } from "../../src/client/cluster/control-servers.ts";
@@ -187,6 +187,18 @@ test("the cache on disk keeps the newest map of each cluster and finds it by any
   expect(await cache.find(["stranger:1"])).toBeUndefined();
   expect(await cache.find(["super:1"])).toEqual(testMap({ version: 2 }));
   expect(readdirSync(directory)).toEqual(["c1.map.json"]);
+});
+
+test("a full cache on disk evicts the oldest maps, and no other file", async () => {
+  const directory = freshDirectory();
+  const cache = new FileMapCache(directory, new FakeRuntime().random, 2);
+  writeFileSync(join(directory, "other"), "");
+  utimesSync(join(directory, "other"), 1, 1);
+  for (const [clusterId, seconds] of Object.entries({ a: 20, b: 10, c: 30 })) {
+    await cache.keep({ ...testMap({}), clusterId }, []);
+    utimesSync(join(directory, `${clusterId}.map.json`), seconds, seconds);
+  }
+  expect(readdirSync(directory).sort()).toEqual(["a.map.json", "c.map.json", "other"]);
 });
 
 test("a cache file of an older program, which lists no servers, is found, too", async () => {

@@ -11,6 +11,8 @@ import type { MapCache } from "./map-cache.ts";
 
 const SUFFIX = ".map.json";
 const FORMAT = 1;
+/** Each temporary cluster leaves a file, and `find` reads all. An evicted map is stored again when its cluster is next used. */
+const CLUSTERS_MAX = 256;
 
 interface Kept {
   /** The addresses through which the cluster was reached. */
@@ -26,8 +28,10 @@ export function defaultCacheDir(environment: Readonly<Record<string, string | un
 export class FileMapCache implements MapCache {
   readonly #directory: string;
   readonly #random: Random;
+  readonly #clustersMax: number;
 
-  constructor(directory: string, random: Random) {
+  constructor(directory: string, random: Random, clustersMax: number = CLUSTERS_MAX) {
+    this.#clustersMax = clustersMax;
     this.#directory = directory;
     this.#random = random;
   }
@@ -40,7 +44,7 @@ export class FileMapCache implements MapCache {
       const file = join(this.#directory, name);
       const kept = await load(file, wanted);
       if (kept === undefined) continue;
-      const keptAtMs = (await stat(file).catch(() => undefined))?.mtimeMs ?? 0;
+      const keptAtMs = await modifiedAtMs(file);
       if (best === undefined || keptAtMs > best.keptAtMs) best = { keptAtMs, map: kept.map };
     }
     return best?.map;
@@ -66,10 +70,24 @@ export class FileMapCache implements MapCache {
       await mkdir(this.#directory, { recursive: true });
       await writeFile(temporary, text);
       await rename(temporary, file);
+      if (before === undefined) await this.#evictFor(file);
     } catch {
       await rm(temporary, { force: true }).catch(() => {});
     }
   }
+
+  /** Deletes the maps that were written longest ago, to make room for this new file. */
+  async #evictFor(added: string): Promise<void> {
+    const files = (await readdir(this.#directory)).map((name) => join(this.#directory, name));
+    const others = files.filter((file) => file.endsWith(SUFFIX) && file !== added);
+    if (others.length < this.#clustersMax) return;
+    const dated = await Promise.all(others.map(async (file) => ({ file, atMs: await modifiedAtMs(file) })));
+    for (const { file } of dated.sort((a, b) => b.atMs - a.atMs).slice(this.#clustersMax - 1)) await rm(file, { force: true });
+  }
+}
+
+async function modifiedAtMs(file: string): Promise<number> {
+  return (await stat(file).catch(() => undefined))?.mtimeMs ?? 0;
 }
 
 function serversOf({ supernodes, nodes }: ClusterMap): readonly string[] {
