@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { formatMany } from "../../../core/base/units.ts";
+import { formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
@@ -187,7 +187,8 @@ async function writeFiles(
   const stored = await readStoredPacks(backup.target, previous);
   if (stored.brokenCount > 0)
     warn(`the backup has ${formatMany(stored.brokenCount, "missing or damaged pack")}; what the store still has is saved again`);
-  const packs = new PackWriter(backup, new SavedPieces(backup, stored, previous, number));
+  const pieces = new SavedPieces(backup, stored, previous, number);
+  const packs = new PackWriter(backup, pieces);
   const lists = new ListWriter(backup, name);
   const earlier = {
     previous: new EarlierLines(backup, previous?.lists ?? [], warn),
@@ -202,6 +203,10 @@ async function writeFiles(
   if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)
     throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");
+  if (pieces.omittedBytes > 0)
+    warn(
+      `the index of saved content is full, so about ${formatSize(pieces.omittedBytes)} would be saved again if renamed or copied`,
+    );
 
   const sizeOf = (id: string): number => packs.sizes.get(id) ?? stored.sizes.get(id) ?? 0;
   const generation: Generation = {

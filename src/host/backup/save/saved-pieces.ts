@@ -39,6 +39,11 @@ export class SavedPieces {
     return this.#expected.get(sha256) ?? this.#table.find(sha256, length);
   }
 
+  /** The size of the saved content that `find` cannot find under a new name, because the table is full. */
+  get omittedBytes(): number {
+    return this.#table.omittedBytes;
+  }
+
   /** Adds a piece of this run. */
   add(piece: Piece): void {
     this.#table.add(piece);

@@ -68,8 +68,8 @@ test.if(LONG)("a large file continues after a crash, and a change saves only its
   expect((await site.contents())["/large"][0] === content.toString("latin1")).toBe(true);
 });
 
-test("a full table forgets new pieces, and keeps half of its room for large ones", () => {
-  const table = new PieceTable(4);
+test("a table has more room for larger pieces, and counts what it omits", () => {
+  const table = new PieceTable(4, 5);
   // All these hashes fall into one bucket.
   const pieceOf = (length, index) => ({
     pack: `${index}`,
@@ -77,10 +77,23 @@ test("a full table forgets new pieces, and keeps half of its room for large ones
     length,
     sha256: `${index}`.padStart(32, "0").repeat(2),
   });
-  const pieces = [1, 1, 1, MIB, MIB, MIB].map(pieceOf);
-  for (const piece of pieces) table.add(piece);
+  const pieces = [1, 1, 1, MIB - 1, MIB - 1, MIB - 1, MIB, MIB].map(pieceOf);
+  for (const piece of [...pieces, pieces[0]]) table.add(piece);
   const found = pieces.map(({ sha256, length }) => table.find(sha256, length));
-  expect(found).toEqual([pieces[0], pieces[1], undefined, pieces[3], pieces[4], undefined]);
+  expect(found).toEqual([pieces[0], pieces[1], undefined, pieces[3], pieces[4], undefined, pieces[6], undefined]);
+  expect(table.omittedBytes).toBe(2 * MIB);
+});
+
+test("a table finds all its pieces after it has grown", () => {
+  const table = new PieceTable();
+  const pieces = Array.from({ length: 300 }, (_, offset) => ({
+    pack: "p",
+    offset,
+    length: 1,
+    sha256: sha256Of(Buffer.from(`${offset}`)),
+  }));
+  for (const piece of pieces) table.add(piece);
+  expect(pieces.map(({ sha256 }) => table.find(sha256, 1))).toEqual(pieces);
 });
 
 test("a piece counts once towards the use of its pack, in any order", () => {
