@@ -1,12 +1,17 @@
 /** How the versions of a file share the bytes of its head. Coordinators enforce it, and mounts cut their files to fit. Pure. */
+
 import { HEAD_BYTES_MAX, KEEP_VERSIONS_DEFAULT, KIB } from "../limits.ts";
+import { headCodec } from "../wire/codec.ts";
 import { extentsBytes } from "../wire/extents.ts";
 import type { Version } from "../wire/messages.ts";
+import { headAlone } from "./head.ts";
 
 /** Size of the history in a head, bytes. The oldest versions are dropped first. */
 export const HISTORY_BYTES_MAX = 512 * KIB;
 /** The ten newest versions of the history may be larger, as long as they and the current one stay within this. */
 const RECENT_BYTES_MAX = HEAD_BYTES_MAX - 112 * KIB;
+/** The previous version stays if it and the current one are within this. Any two objects that were uploaded in parts are. */
+const WITH_PREVIOUS_BYTES_MAX = HEAD_BYTES_MAX - 48 * KIB;
 /** The encoded size in bytes of a version without metadata, not counting its extents. */
 const PLAIN_VERSION_BYTES = 400;
 
@@ -26,6 +31,25 @@ export function bytesOfAll(versions: readonly Version[]): number {
 export function fitsHistory(count: number, sizeBytes: number, current: Version): boolean {
   if (sizeBytes <= HISTORY_BYTES_MAX) return true;
   return count <= KEEP_VERSIONS_DEFAULT && sizeBytes + historyBytes(current) <= RECENT_BYTES_MAX;
+}
+
+/**
+ * Whether this history may stay although `fitsHistory` refuses it, because it ends with the file's previous content. The size is
+ * measured, because the estimate for two versions of 10,000 parts is too high.
+ */
+export function fitsAsPrevious(history: readonly Version[], current: Version): boolean {
+  if (history.slice(0, -1).some(({ tombstone }) => !tombstone)) return false;
+  return headCodec.encode({ ...headAlone(current), history }).length <= WITH_PREVIOUS_BYTES_MAX;
+}
+
+/** How many old versions a file keeps if all are like this one. Undefined unless its chunks make that fewer than `keepVersions`. */
+export function reducedVersionCount(like: Version, keepVersions: number): number | undefined {
+  const sizeBytes = historyBytes(like);
+  if (like.extents.length === 0 || fitsHistory(keepVersions, keepVersions * sizeBytes, like)) return undefined;
+  let count = 0;
+  while (fitsHistory(count + 1, (count + 1) * sizeBytes, like)) count += 1;
+  if (count === 0 && fitsAsPrevious([like], like)) count = 1;
+  return count < keepVersions ? count : undefined;
 }
 
 /** The bytes that a version's extents may take without evicting others from the history. `like` is a version of the same file. */

@@ -5,7 +5,7 @@ import { isKept, type Periods } from "../cluster/retention/versioning.ts";
 import type { Head, Version } from "../wire/messages.ts";
 import { lastNumber, olderWith, withArchived } from "./archived.ts";
 import { fileIdOf, unclaimed } from "./file-id.ts";
-import { bytesOfAll, fitsHistory, HISTORY_BYTES_MAX, historyBytes } from "./history-room.ts";
+import { bytesOfAll, fitsAsPrevious, fitsHistory, HISTORY_BYTES_MAX, historyBytes } from "./history-room.ts";
 
 /** The usual number of versions that move from a head to the archive at a time. */
 const ARCHIVED_AT_ONCE = 10;
@@ -38,8 +38,10 @@ export function mustStay(
  */
 export function versionsBeyondRetention({ current, history }: Head, keepVersions: number, periods: Periods): readonly Version[] {
   const kept = history.filter((version, at) => mustStay(periods, version, (history[at - 1] ?? current).writtenAtMs));
-  if (kept.length === 0) return [];
-  const sizeBytes = bytesOfAll([current, ...kept]);
+  const oldest = kept.at(-1);
+  if (oldest === undefined) return [];
+  // Newer versions count even if they need not stay, because they get their room in the head first.
+  const sizeBytes = bytesOfAll([current, ...history.slice(0, history.indexOf(oldest) + 1)]);
   if (sizeBytes > HISTORY_BYTES_MAX) return kept.slice(-ARCHIVED_AT_ONCE_MAX);
   if (history.length < keepVersions + ARCHIVED_AT_ONCE) return [];
   return kept.filter((version) => history.indexOf(version) >= keepVersions).slice(-ARCHIVED_AT_ONCE_MAX);
@@ -77,7 +79,8 @@ export function historyAfter(
     if (version === superseded && isFull()) continue;
     sizeBytes += historyBytes(version);
     hasRoom &&= version === base.current || replacedAtMs >= keepSinceMs;
-    hasRoom &&= history.length < keepVersions && fitsHistory(history.length + 1, sizeBytes, next);
+    hasRoom &&= history.length < keepVersions;
+    hasRoom &&= fitsHistory(history.length + 1, sizeBytes, next) || fitsAsPrevious([...history, version], next);
     const isWanted = hasRoom && fileIdOf(version) !== droppedId;
     if (isWanted || mustStay(periods, version, replacedAtMs)) history.push(unclaimed(version));
     replacedAtMs = version.writtenAtMs;

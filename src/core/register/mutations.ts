@@ -5,7 +5,7 @@
 
 import { textBytes } from "../base/bytes.ts";
 import { assert, type ErrorCode } from "../base/errors.ts";
-import { archivedVersionIn } from "../base/register-name.ts";
+import { archivedVersionIn, isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/retention/locks.ts";
 import { isCovered, type Keep } from "../cluster/retention/mirror-keep.ts";
 import { keptFromMs, type Periods } from "../cluster/retention/versioning.ts";
@@ -30,7 +30,7 @@ import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./at
 import { asNewFile, claimIdOf, fileIdOf, MOVED_TYPE } from "./file-id.ts";
 import { isInline, isLive, keptVersion, NO_VERSION } from "./head.ts";
 import { type HistoryLimits, historyAfter, mustStay } from "./history.ts";
-import { bytesOfAll, fitsHistory } from "./history-room.ts";
+import { bytesOfAll, fitsAsPrevious, fitsHistory } from "./history-room.ts";
 import { leaseRefusal, leasesAfterChange, leasesAfterVersion } from "./leases.ts";
 
 /** Where the inline bytes of a proposed head come from. */
@@ -167,7 +167,7 @@ function addVersion({ base, mutate, terms, lookups: { periods = [] } }: Context,
   const isReplaced =
     replacesCurrent(base, mutate) &&
     !mustStay(periods, base.current, next.writtenAtMs) &&
-    fitsHistory(base.history.length, bytesOfAll(base.history), next);
+    (fitsHistory(base.history.length, bytesOfAll(base.history), next) || fitsAsPrevious(base.history, next));
   // A version that replaces a closed one holds that one's content, so it counts as closed, too.
   const isUnclosed = mutate.put?.unclosed === true && (!isReplaced || base.current.unclosed === true);
   const received = receivedAtMs || next.receivedAtMs ? { ...next, receivedAtMs } : next;
@@ -175,7 +175,7 @@ function addVersion({ base, mutate, terms, lookups: { periods = [] } }: Context,
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
     current: version,
-    history: isReplaced ? base.history : historyAfter(base, version, terms, periods, droppedId),
+    history: isReplaced || isArchivedAgain(base, mutate) ? base.history : historyAfter(base, version, terms, periods, droppedId),
     window: base.window,
     forgotten: base.forgotten,
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
@@ -183,6 +183,11 @@ function addVersion({ base, mutate, terms, lookups: { periods = [] } }: Context,
     leftOut: mutate.leftOut?.next,
   };
   return { kind: "changed", head, versionNumber: version.version, content };
+}
+
+/** Whether a coordinator repeats an interrupted move to the archive (P37). A lock must not keep the same version twice. */
+function isArchivedAgain({ current }: Head, { path, operation }: Mutate): boolean {
+  return operation.random === current.operation.random && isArchivedName(path);
 }
 
 /** P49: a put may replace only the version that it names, and only if the same writer has made that for the same file. */
