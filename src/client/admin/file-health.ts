@@ -10,13 +10,15 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
 import { upIn } from "../../core/cluster/map/up-nodes.ts";
-import type { FileObservations, ThinFile } from "../../core/doctor/observations.ts";
+import type { FileObservations, LargeFile, ThinFile } from "../../core/doctor/observations.ts";
 import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { reducedVersionCount } from "../../core/register/history-room.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { chunkId, chunksOf } from "../../core/wire/extents.ts";
@@ -43,6 +45,7 @@ export async function fileHealth(
 ): Promise<FileObservations> {
   const suspects: Path[] = [];
   const sameNames: Path[] = [];
+  const large: LargeFile[] = [];
   /** Files that a directory of the same name may still follow: names like `a-b` sort between `a` and `a/b`. */
   let open: readonly Path[] = [];
   /** Markers of directories are checked, too, but do not count as files. */
@@ -60,7 +63,7 @@ export async function fileHealth(
     open = open.filter((file) => path.startsWith(file) && !path.startsWith(markerOf(file)));
     if (!isMarker(path)) open = [...open, path];
     while (running.size >= DOCTOR_FILES_IN_FLIGHT) await Promise.race(running);
-    const run: Promise<void> = look(ports, path, live)
+    const run: Promise<void> = look(ports, path, live, large)
       .then((found) => {
         if (found !== undefined) suspects.push(path);
       })
@@ -76,16 +79,31 @@ export async function fileHealth(
     if (again === "few shards") fewShards.push(path);
     else if (again !== undefined) thin.push(again);
   }
-  return { checked, isAll: isAll && listing.incomplete === "", thin, sameNames, ...(fewShards.length > 0 && { fewShards }) };
+  large.sort((a, b) => a.oldVersionsMax - b.oldVersionsMax || compareUtf8(a.path, b.path));
+  return {
+    checked,
+    isAll: isAll && listing.incomplete === "",
+    thin,
+    sameNames,
+    ...(fewShards.length > 0 && { fewShards }),
+    ...(large.length > 0 && { large }),
+  };
 }
 
-/** Undefined if every replica that answers holds all of the file's current version. */
-async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>): Promise<ThinFile | "few shards" | undefined> {
+/** Undefined if every replica that answers holds all of the file's current version. A large file is added to `large`. */
+async function look(
+  ports: ReadPorts,
+  path: Path,
+  live: ReadonlySet<NodeNumber>,
+  large?: LargeFile[],
+): Promise<ThinFile | "few shards" | undefined> {
   const { held, n } = await headsOf(ports, path, live);
   const readable = [...held.values()].filter((one) => currentOf(one) !== undefined);
   const [highest] = readable.toSorted((a, b) => compareBallots(b.ballot, a.ballot));
   const current = highest === undefined ? undefined : currentOf(highest);
   if (highest === undefined || current === undefined) return undefined;
+  const oldVersionsMax = reducedVersionCount(current, ports.holder.map.policy.keepVersions);
+  if (oldVersionsMax !== undefined) large?.push({ path, oldVersionsMax });
   const lacking = new Map<NodeNumber, string>();
   for (const [node, other] of held) {
     if (sameBallot(other.ballot, highest.ballot)) continue;

@@ -10,6 +10,7 @@ import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 import { forkFinding } from "./fork.ts";
 import { grantFindings } from "./grants.ts";
 import { httpsFindings } from "./https.ts";
+import { largeFileFindings } from "./large-files.ts";
 import { leftOutFindings, movedBucketFindings } from "./migration-findings.ts";
 import { mirrorFindings } from "./mirrors.ts";
 import type { Observations } from "./observations.ts";
@@ -36,6 +37,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     serverFindings,
     storageFindings,
     trashFindings,
+    largeFileFindings,
     balanceFindings,
     waitingRepairFindings,
     changeFindings,

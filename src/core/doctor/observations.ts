@@ -55,6 +55,12 @@ export interface LostVersion {
   readonly isCurrent: boolean;
 }
 
+/** A file whose head has room for fewer old versions than the cluster's policy asks for. */
+export interface LargeFile {
+  readonly path: Path;
+  readonly oldVersionsMax: number;
+}
+
 export interface FileObservations {
   /** Number of files whose replicas were compared. `isAll`: these are all files of the cluster. */
   readonly checked: number;
@@ -62,6 +68,8 @@ export interface FileObservations {
   readonly thin: readonly ThinFile[];
   /** Files with a chunk that has no copy, and fewer than k shards within reach. Undefined: none. */
   readonly fewShards?: readonly Path[];
+  /** Undefined if there are none. */
+  readonly large?: readonly LargeFile[];
   /** Files that have the same name as a directory. */
   readonly sameNames: readonly Path[];
 }
@@ -132,6 +140,8 @@ export interface Observations {
   readonly unfinishedRestores?: readonly UnfinishedRestore[] | undefined;
   /** Buckets with their own `--keep` (buckets/keeping.ts). Undefined: they were not checked. */
   readonly keeping?: readonly KeepingBucket[] | undefined;
+  /** The large files whose buckets keep only recent versions. Undefined: they were not checked. */
+  readonly withFewerVersions?: readonly LargeFile[] | undefined;
   /** Rules that do not bind all writers (buckets/unbound-rules.ts). Undefined: they were not checked. */
   readonly unboundRules?: readonly { readonly what: string; readonly fix: string }[] | undefined;
   /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */

@@ -7,9 +7,11 @@ import { outcomeOf } from "../../../core/doctor/exposure.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { bucketOf } from "../../buckets/bucket-name.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
 import { keepingBuckets } from "../../buckets/keeping.ts";
+import { keepsRecentVersions } from "../../buckets/large-files.ts";
 import { allLeftovers } from "../../buckets/leftovers.ts";
 import { movedWithAcls } from "../../buckets/minio-acls.ts";
 import { partialQuotas } from "../../buckets/partial-quotas.ts";
@@ -46,6 +48,7 @@ export async function examineSettings(
   let policies: ReturnType<PolicyReader> | undefined;
   const readPolicies: PolicyReader = () => (policies ??= allPolicies(client, runtime, lister));
   const buckets = await listing.catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+  const byName = new Map(buckets?.map((bucket) => [bucket.name, bucket]));
   return {
     publicWrites: await publicWrites(client, runtime, lister),
     purgeableBytes: mayNeedAutoPurge(observations) ? await purgeableBytes(client, runtime) : undefined,
@@ -55,6 +58,9 @@ export async function examineSettings(
     invalidBuckets: await invalidBuckets(client, runtime, lister),
     leftoverBuckets: buckets && (await allLeftovers(client, runtime, buckets)),
     keeping: await keepingBuckets(client, runtime, lister),
+    withFewerVersions:
+      buckets &&
+      observations.files?.large?.filter(({ path }) => keepsRecentVersions(byName.get(bucketOf(path) ?? ""), client.timeMs())),
     partialQuotas: await partialQuotas(client, runtime, lister),
     policyWarnings: await storedPolicyWarnings(client, runtime, readPolicies),
     withPausedRules: await bucketsWithPausedRules(client, runtime, lister),
