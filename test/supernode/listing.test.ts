@@ -98,6 +98,22 @@ describe("a listing waits until it is complete (P20)", () => {
     expect(cluster.runtime.clock.monotonicMs() - startMs).toBeLessThanOrEqual(LISTING_WAIT_MS + 5);
   });
 
+  test("a change that cannot be settled holds back only the listings that could show it", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    for (const path of ["/a/settled", "/a/sub/open", "/ab/file"]) cluster.accept([1, 2, 3], path, ballot(4, 1), head(1));
+    await cluster.list();
+    for (const node of cluster.nodes) node.onSettle = () => ({});
+    cluster.node(3).reach = "unreachable";
+    cluster.accept([2], "/a/sub/open", ballot(5, 2), head(2));
+    cluster.accept([1, 2], "/ab/later", ballot(6, 2), head(1));
+    const isComplete = async (prefix, recursive) => (await cluster.list({ prefix, recursive })).incomplete === "";
+    expect(names(await cluster.list({ prefix: "/ab" }))).toEqual(["/ab/file@1", "/ab/later@1"]);
+    expect([await isComplete("/ab", true), await isComplete("/", false)]).toEqual([true, true]);
+    // The open change may delete the only file of /a/sub, and with it that directory.
+    expect([await isComplete("/a", false), await isComplete("/a/sub/open", false)]).toEqual([false, false]);
+    expect(await isComplete("/", true)).toBe(false);
+  });
+
   test("a file that is overwritten while its log is read in several parts is not missed", async () => {
     const cluster = await ScriptedCluster.of(3);
     // Nobody reads the logs while this is written, so the first answer will not reach the end of the log.

@@ -286,6 +286,19 @@ export class Catalogue {
     this.#onWaiting = run;
   }
 
+  /** Whether the catalogue shows all entries of a log up to `sequence` whose paths matter. They must have been read. */
+  hasResolved(diskId: string, sequence: number, matters: (path: Path) => boolean): boolean {
+    if (this.#outdated !== "" || [...this.#erased.keys()].some(matters)) return false;
+    const isOpen = (path: Path, ballot: Ballot): boolean =>
+      this.#pending.get(path)?.hasSettled(ballot) === false && matters(path);
+    return !this.log(diskId).hasWaiting(sequence, isOpen);
+  }
+
+  /** True if a change or an erasure of this file waits to be listed. */
+  isWaiting(path: Path): boolean {
+    return this.#pending.has(path) || this.#erased.has(path);
+  }
+
   get pendingFiles(): number {
     return this.#pending.size;
   }

@@ -44,6 +44,11 @@ export class FollowedLog {
     this.#waiting.push({ sequence, path, ballot });
   }
 
+  /** Whether `test` holds for an entry up to `sequence` that is not known to be resolved. */
+  hasWaiting(sequence: number, test: (path: Path, ballot: Ballot) => boolean): boolean {
+    return this.#waiting.some((entry, at) => at >= this.#first && entry.sequence <= sequence && test(entry.path, entry.ballot));
+  }
+
   /** Records that one batch from the change log was processed completely. */
   readThrough(through: number, current: number, complete: boolean, nowMs: number): void {
     this.through = Math.max(this.through, through);

@@ -11,12 +11,15 @@
  * Listings that arrive before a round begins share that round, because the argument only needs the questions to be asked
  * later than the listings arrive. Only one round asks at a time. Listings that arrive meanwhile share the next one.
  *
+ * While a replica is away, a change may be impossible to settle, as with W=N. The argument holds for each file by itself, so a
+ * listing then waits only for the paths that it could show.
+ *
  * One of several SuperNodes may have an old map, and the files may have moved on. So it also asks each replica for a newer map,
  * and begins again if the sets differ (P30).
  */
 
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
-import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { followNeed } from "../../core/cluster/map/generation.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
@@ -52,6 +55,15 @@ const memberLogNeed: QuorumRule = (set) => Math.max(logNeed(set), Math.min(set.r
 /** Adopts a newer map that a DataNode has sent, unless the map comes from a rival SuperNode. */
 type Learn = (map: ClusterMap) => void;
 
+/** Whether a change of this path could change the result of a listing. */
+export type ListingScope = (path: Path) => boolean;
+
+/** A listing that waits. Without a scope, it waits for all paths. */
+interface Waiter {
+  readonly scope: ListingScope | undefined;
+  readonly resolve: (missing: string) => void;
+}
+
 export class ListingWait {
   readonly #runtime: Runtime;
   readonly #catalogue: Catalogue;
@@ -59,7 +71,8 @@ export class ListingWait {
   readonly #learn: Learn;
   #onWait: () => void = () => undefined;
   #asking: Round | undefined;
-  #next: Promise<string> | undefined;
+  /** The listings that share the next round, and its result. */
+  #next: { readonly waiters: Set<Waiter>; readonly missing: Promise<string> } | undefined;
   #waiting = 0;
 
   constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes, learn: Learn) {
@@ -82,12 +95,17 @@ export class ListingWait {
   /**
    * Resolves when the catalogue shows every put that returned before this call. The result is "", or says what may be missing.
    */
-  untilComplete(): Promise<string> {
-    this.#next ??= this.#begin();
-    return this.#next;
+  untilComplete(scope?: ListingScope): Promise<string> {
+    const waiters = this.#next?.waiters ?? new Set<Waiter>();
+    this.#next ??= { waiters, missing: this.#begin(waiters) };
+    const { missing } = this.#next;
+    return new Promise((resolve, reject) => {
+      waiters.add({ scope, resolve });
+      missing.then(resolve, reject);
+    });
   }
 
-  async #begin(): Promise<string> {
+  async #begin(waiters: Set<Waiter>): Promise<string> {
     // Calls in the same event-loop tick, or while another round is still querying the DataNodes, share this round.
     await this.#asking?.asked;
     await new Promise<void>((resolve) => this.#runtime.timers.soon(resolve));
@@ -95,7 +113,7 @@ export class ListingWait {
     const { clock } = this.#runtime;
     const endMs = clock.monotonicMs() + LISTING_WAIT_MS;
     for (let leftMs = LISTING_WAIT_MS; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
-      const missing = await this.#run(new Round(this.#runtime, this.#catalogue, this.#nodes, this.#learn), leftMs);
+      const missing = await this.#run(new Round(this.#runtime, this.#catalogue, this.#nodes, this.#learn, waiters), leftMs);
       if (missing !== undefined) return missing;
     }
     return "the replicas have changed again and again: recent writes may be missing";
@@ -123,6 +141,7 @@ class Round {
   readonly #catalogue: Catalogue;
   readonly #nodes: Nodes;
   readonly #learn: Learn;
+  readonly #waiters: Set<Waiter>;
   readonly #map: ClusterMap;
   readonly #catalogueId: string;
   readonly #sets: readonly ReplicaSet[];
@@ -134,10 +153,13 @@ class Round {
    */
   readonly #throughs = new Map<NodeNumber, number>();
   readonly #open = new Set<NodeNumber>();
+  #hasSilentNode = false;
   #endAsking: () => void = () => undefined;
   #finish: (missing: string | undefined) => void = () => undefined;
+  #isFinished = false;
 
-  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes, learn: Learn) {
+  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes, learn: Learn, waiters: Set<Waiter>) {
+    this.#waiters = waiters;
     this.#runtime = runtime;
     this.#catalogue = catalogue;
     this.#nodes = nodes;
@@ -156,8 +178,11 @@ class Round {
     let cancel: Cancel = () => undefined;
     let unwatch: () => void = () => undefined;
     const missing = await new Promise<string | undefined>((resolve) => {
-      this.#finish = resolve;
-      cancel = this.#runtime.timers.after(waitMs, () => resolve(this.#missing()));
+      this.#finish = (result) => {
+        this.#isFinished = true;
+        resolve(result);
+      };
+      cancel = this.#runtime.timers.after(waitMs, () => this.#finish(this.#missing()));
       unwatch = this.#catalogue.watch(() => this.#check());
       for (const number of new Set(this.#sets.flatMap((set) => set.nodes))) void this.#ask(number);
       this.#check();
@@ -176,6 +201,7 @@ class Round {
       if (counts && sequence && this.#isOurs(number, sequence)) this.#marks.set(number, sequence);
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
+      this.#hasSilentNode = true;
       this.#runtime.log.debug(`${nodeName(number)} did not report how far its change log reaches`, { error: messageOf(error) });
     }
     this.#open.delete(number);
@@ -208,16 +234,28 @@ class Round {
     // No further answers can come, and there are too few. So wait only for the logs of the nodes that answered.
     const hopeless = this.#open.size === 0 && !this.#reached(answered);
     if (hopeless && [...this.#marks.keys()].every((number) => this.#takenIn(number))) this.#finish(this.#missing());
+    if (this.#hasSilentNode && !this.#isFinished && this.#reached(answered)) this.#releaseUnaffected();
   }
 
-  #takenIn(number: NodeNumber): boolean {
+  /** Lets the listings begin that could show none of the unresolved paths. */
+  #releaseUnaffected(): void {
+    for (const waiter of this.#waiters) {
+      const complete = [...this.#marks.keys()].filter((number) => this.#takenIn(number, waiter.scope));
+      if (!this.#reached((number) => complete.includes(number))) continue;
+      this.#waiters.delete(waiter);
+      waiter.resolve("");
+    }
+    if (this.#waiters.size === 0) this.#finish("");
+  }
+
+  #takenIn(number: NodeNumber, scope?: ListingScope): boolean {
     const mark = this.#marks.get(number);
     if (mark === undefined) return false;
     const { covered, resolved } = this.#catalogue.log(mark.diskId);
     const through = this.#throughs.get(number) ?? (covered >= mark.current ? covered : undefined);
     if (through === undefined) return false;
     this.#throughs.set(number, through);
-    return resolved >= through;
+    return resolved >= through || (scope !== undefined && this.#catalogue.hasResolved(mark.diskId, through, scope));
   }
 
   /** True if the log was read to its mark. Some of it may not be listed yet. */

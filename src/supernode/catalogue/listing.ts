@@ -19,8 +19,11 @@ import {
 } from "../../core/wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
-import type { ListingWait } from "./listing-wait.ts";
+import type { ListingScope, ListingWait } from "./listing-wait.ts";
 import { reclaimable } from "./reclaimable.ts";
+
+/** How many files of a subdirectory are tried as proof that it exists. */
+const WITNESSES_MAX = 16;
 
 export class Listing {
   readonly #store: CatalogueStore;
@@ -52,7 +55,8 @@ export class Listing {
     const prefix = checkedDirectory(request.prefix);
     const map = this.#map();
     const partitions = request.node === 0 ? undefined : new Set(partitionsOf(map, requireMember(map, request.node).number));
-    const incomplete = await this.#complete(request.eventual);
+    const isGrouped = !request.recursive && request.kind !== ListKind.TRASH && !request.restorable && partitions === undefined;
+    const incomplete = await this.#complete(request.eventual, this.#directoryScope(prefix, isGrouped ? "/" : ""));
     const ageMs = request.eventual ? this.#freshness.ageMs : 0;
     const { recursive, kind, after, restorable, withoutMoved } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
@@ -72,8 +76,9 @@ export class Listing {
   }
 
   async names(request: NamesRequest): Promise<NamePage> {
-    const incomplete = await this.#complete(request.eventual);
     const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs } = request;
+    const looksBelow = times || subdirectories || unchangedSinceMs;
+    const incomplete = await this.#complete(request.eventual, this.#scope(prefix, looksBelow ? "" : delimiter));
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
     // Commit now, so that a mount's directory queries do not also have to wait for the next periodic commit.
     if ((times || subdirectories) && request.eventual) this.#catalogue.commit();
@@ -97,18 +102,36 @@ export class Listing {
     return { entries: timed, more, changedAtUs: store.changedAtUs(prefix) };
   }
 
+  /** The paths that can change a listing. Those below a common prefix cannot, if a settled file there keeps it in the listing. */
+  #scope(prefix: string, delimiter: string): ListingScope {
+    return (path) => {
+      if (!path.startsWith(prefix)) return false;
+      const at = delimiter === "" ? -1 : path.indexOf(delimiter, prefix.length);
+      if (at < 0) return true;
+      const group = path.slice(0, at + delimiter.length);
+      const { entries } = this.#store.names({ prefix: group, delimiter: "", after: "", deleted: false, limit: WITNESSES_MAX });
+      return path === group || entries.every(({ name }) => this.#catalogue.isWaiting(name));
+    };
+  }
+
+  /** Like `#scope`, for a path that is a directory or a file. */
+  #directoryScope(directory: Path, delimiter: string): ListingScope {
+    const isBelow = this.#scope(directory.endsWith("/") ? directory : `${directory}/`, delimiter);
+    return (path) => path === directory || isBelow(path);
+  }
+
   /** Waits until the catalogue is complete enough for the listing. Resolves with what may be missing, or "" if nothing is. */
-  async #complete(eventual: boolean): Promise<string> {
+  async #complete(eventual: boolean, scope: ListingScope): Promise<string> {
     // While the catalogue is being rebuilt, wait or report it as incomplete. The client then asks another SuperNode, instead of
     // mistaking a partial catalogue for all files.
     if (eventual && hasSeveral(this.#map()) && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
-    return eventual ? "" : await this.#listingWait.untilComplete();
+    return eventual ? "" : await this.#listingWait.untilComplete(scope);
   }
 
   /** @throws QdfsError BAD_PATH */
   async usage(request: UsageRequest): Promise<UsageReply> {
     const prefix = checkedDirectory(request.prefix);
-    const incomplete = await this.#listingWait.untilComplete();
+    const incomplete = await this.#listingWait.untilComplete(this.#directoryScope(prefix, ""));
     const live = this.#store.usage(prefix);
     const { files, sizeBytes, storedBytes } = live;
     const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete };

@@ -206,7 +206,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/supernode/catalogue/listing.ts",
-        find: 'return eventual ? "" : await this.#listingWait.untilComplete();',
+        find: 'return eventual ? "" : await this.#listingWait.untilComplete(scope);',
         replace: 'return "";',
       },
     ],
