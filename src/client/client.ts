@@ -50,7 +50,7 @@ import {
   type Version,
 } from "../core/wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
-import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
+import { hasMajorityWithout, hasSuperNode, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { bucketNames } from "./admin/bucket-names.ts";
 import { command, leave, removeAccount, removeSuperNode, vacate } from "./admin/commands.ts";
@@ -674,6 +674,11 @@ export class Client implements FileClient {
   /** Probes the SuperNodes. Returns false if they need the one on this host for a majority. */
   async hasMajorityWithout(host: string): Promise<boolean> {
     return await hasMajorityWithout(this.#ports, host);
+  }
+
+  /** Whether any SuperNode answers, so that files can be listed. */
+  async hasSuperNode(): Promise<boolean> {
+    return await hasSuperNode(this.#ports);
   }
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */

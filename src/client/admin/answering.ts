@@ -47,21 +47,35 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
 }
 
 /** Whether the SuperNodes that answer within DOCTOR_ANSWER_MS would be a majority without this host. True if it runs none. */
-export async function hasMajorityWithout({ holder, runtime: { clock, timers } }: ReadPorts, host: string): Promise<boolean> {
-  const { map } = holder;
+export async function hasMajorityWithout(ports: ReadPorts, host: string): Promise<boolean> {
+  const { map } = ports.holder;
   const others = superNodesOf(map).filter(({ address }) => hostOf(address) !== host);
   if (others.length === superNodesOf(map).length) return true;
+  return await untilSuperNodesAnswer(ports, others, (answering) => isMajority(map, (number) => answering.has(number)));
+}
+
+/** Whether any SuperNode answers within DOCTOR_ANSWER_MS, so that files can be listed. */
+export function hasSuperNode(ports: ReadPorts): Promise<boolean> {
+  return untilSuperNodesAnswer(ports, superNodesOf(ports.holder.map), (answering) => answering.size > 0);
+}
+
+async function untilSuperNodesAnswer(
+  { holder, runtime: { clock, timers } }: ReadPorts,
+  members: ReturnType<typeof superNodesOf>,
+  isEnough: (answering: ReadonlySet<number>) => boolean,
+): Promise<boolean> {
+  const { map } = holder;
   const events = new EventQueue<number | "failed">(timers);
-  for (const { number, address } of others) {
+  for (const { number, address } of members) {
     const asked = holder.server(address).getMap().catch(ignoreFailure);
     void asked.then((reply) => events.push(reply && reply.map.clusterId === map.clusterId ? number : "failed"));
   }
   const answering = new Set<number>();
   const deadlineMs = clock.monotonicMs() + DOCTOR_ANSWER_MS;
-  for (const _ of others) {
+  for (const _ of members) {
     const event = await events.next(Math.max(0, deadlineMs - clock.monotonicMs()));
     if (typeof event === "number") answering.add(event);
-    if (isMajority(map, (number) => answering.has(number))) return true;
+    if (isEnough(answering)) return true;
   }
   return false;
 }

@@ -13,7 +13,7 @@ const KNOWN_MS = 250;
 
 type Condition = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
-type Probes = Pick<Client, "untilAnswering" | "hasMajorityWithout">;
+type Probes = Pick<Client, "untilAnswering" | "hasMajorityWithout" | "hasSuperNode">;
 
 function readableWith(answering: ReadonlySet<NodeNumber>): (of: Configuration) => boolean {
   return ({ sets }) => sets.every(({ nodes, r }) => nodes.filter((node) => answering.has(node)).length >= r);
@@ -56,6 +56,7 @@ export interface HealthAnswer {
 }
 
 const OK: HealthAnswer = { status: 200, text: "ok" };
+const UNLISTED: HealthAnswer = { status: 503, text: "no SuperNode answers, so files cannot be listed" };
 const NEEDED: HealthAnswer = { status: 412, text: "without this machine, too few DataNodes would answer to write every file" };
 const NEEDED_FOR_MAJORITY: HealthAnswer = { status: 412, text: "without this machine, the SuperNodes would have no majority" };
 
@@ -90,7 +91,12 @@ export class Health {
     const machine = this.#machine;
     if (asksToStop && machine !== undefined) return this.#cached("maintenance", () => this.#mayStop(machine));
     const { holds, otherwise } = condition;
-    return this.#cached(holds, async () => ((await this.#client.untilAnswering(holds)) ? OK : { status: 503, text: otherwise }));
+    // Among several machines, all gateways would fail at once, and a load balancer would stop the reads and writes that work.
+    const needsSuperNode = path === CLUSTER && this.#isWholeCluster;
+    return this.#cached(holds, async () => {
+      if (!(await this.#client.untilAnswering(holds))) return { status: 503, text: otherwise };
+      return !needsSuperNode || (await this.#client.hasSuperNode()) ? OK : UNLISTED;
+    });
   }
 
   async #mayStop(machine: string): Promise<HealthAnswer> {

@@ -97,3 +97,13 @@ test("S3 clients can use a bucket called minio", () => {
   expect(health.answer("GET", "/minio/health/live?X-Amz-Signature=1", undefined)).toBeUndefined();
   expect(health.answer("PUT", "/minio/health/live", undefined)).toBeUndefined();
 });
+
+test.each([
+  [true, true, [200, 200]],
+  [true, false, [503, 200]],
+  [false, false, [200, 200]],
+])("a single machine is healthy only with a SuperNode (single: %p, one answers: %p)", async (isSingle, answers, statuses) => {
+  const health = new Health({ untilAnswering: async () => true, hasSuperNode: async () => answers }, clock, isSingle);
+  const replies = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));
+  expect((await Promise.all(replies)).map((reply) => reply?.status)).toEqual(statuses);
+});
