@@ -110,6 +110,11 @@ export interface HeldFile extends StoredRegister {
   readonly contents: readonly string[];
 }
 
+/** A worker's note of pending work. Each worker has its own prefix for keys. A hint may be outdated or missing. */
+export type Hint = readonly [key: string, value: string];
+/** Stores a hint, or deletes it if the value is undefined. */
+export type HintWrite = readonly [key: string, value: string | undefined];
+
 /** One commit: all of it becomes durable, or nothing. The fields are applied in this order. */
 export interface NodeWrites {
   /** Files to remove completely, because this node is no longer their replica, or joins the partition again (P15). */
@@ -132,6 +137,7 @@ export interface NodeWrites {
   readonly droppedChunks: readonly OwnedChunk[];
   readonly shards?: readonly ShardRow[];
   readonly droppedShards?: readonly ShardName[];
+  readonly hints?: readonly HintWrite[];
   readonly ceiling?: number;
   readonly map?: ClusterMap;
   readonly followed?: FollowedSuperNode;
@@ -267,6 +273,10 @@ export interface NodeStore {
   erasures(): ReadonlyMap<number, Erasure>;
   /** Rows marked for deletion. */
   doomed(): readonly OwnedChunk[];
+  /** The value of a hint. This and `hintsAfter` also show a commit that is being flushed. */
+  hint(key: string): string | undefined;
+  /** At most `limit` hints, in the order of the UTF-8 bytes of their keys. An empty result means the end. */
+  hintsAfter(after: string, limit: number): readonly Hint[];
   cursor(diskId: string): number;
   /** The rows of a chunk, one for each owner. None: the chunk is not here. */
   rowsOfChunk(chunk: ChunkId): readonly ChunkRow[];
@@ -306,6 +316,11 @@ export interface NodeStore {
   shrink(freeBytes: number, isLow: boolean): boolean;
   /** Why a copy that another program has made of the database file may be inconsistent, or "". A store in memory has no file. */
   fileCopyLapse?(): string;
+  /**
+   * Continues the scans of the indexes that opening a large store has left unfinished, and returns whether more is left. Until
+   * they end, the sizes of chunks and shards may be too low. Call it only between commits.
+   */
+  continueOpening?(): boolean;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   close(): void;

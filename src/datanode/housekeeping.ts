@@ -86,6 +86,18 @@ export class Housekeeping {
   start(): void {
     this.#lastMs = this.#parts.runtime.clock.monotonicMs();
     this.#worker.wake();
+    if (this.#parts.store.continueOpening) this.#worker.track(this.#finishOpening());
+  }
+
+  /** Scans the indexes of a large store, for which a start does not wait. Clients keep at least half of the time. */
+  async #finishOpening(): Promise<void> {
+    const { replica, runtime, store } = this.#parts;
+    const worker = this.#worker;
+    for (let hasMore: boolean | undefined = true; hasMore; ) {
+      const beganMs = runtime.clock.monotonicMs();
+      hasMore = await replica.readBetweenCommits(() => !worker.isStopped && store.continueOpening?.());
+      if (worker.hasClients) await worker.pause(Math.min(HOUSEKEEPING_MS, runtime.clock.monotonicMs() - beganMs));
+    }
   }
 
   /** Resolves when this node has caught up with every peer that answers. */

@@ -134,6 +134,7 @@ export class CommitBatch {
       droppedShards: extra.flatMap((writes) => writes.droppedShards ?? []),
       doomed: extra.flatMap((writes) => writes.doomed ?? []),
       spared: extra.flatMap((writes) => writes.spared ?? []),
+      hints: extra.flatMap((writes) => writes.hints ?? []),
       cursors: extra.flatMap((writes) => writes.cursors ?? []),
       ceiling: ceilings.length > 0 ? Math.max(durableCeiling, ...ceilings) : undefined,
       map: last("map"),

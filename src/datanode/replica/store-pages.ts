@@ -1,6 +1,6 @@
 /** Iterates over a table of the DataNode's store in pages. Pages are read between commits, so a scan never blocks writes. */
 import type { Path } from "../../core/base/ids.ts";
-import type { ChunkRow, NodeStore, ShardRow } from "../../core/datanode-ports.ts";
+import type { ChunkRow, Hint, NodeStore, ShardRow } from "../../core/datanode-ports.ts";
 import { SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Replica } from "./replica.ts";
@@ -38,6 +38,12 @@ export function chunkPages(
 export function shardPages({ store, replica }: Source, options: PageOptions): AsyncGenerator<readonly ShardRow[], undefined> {
   const read = (after: string, count: number): readonly ShardRow[] => store.shardsAfter(after, count);
   return pages(replica, read, ({ shard }) => shard, options);
+}
+
+/** The stored hints, in the order of their keys. */
+export function hintPages({ store, replica }: Source, options: PageOptions): AsyncGenerator<readonly Hint[], undefined> {
+  const read = (after: string, count: number): readonly Hint[] => store.hintsAfter(after, count);
+  return pages(replica, read, ([key]) => key, options);
 }
 
 async function* pages<Row>(

@@ -113,6 +113,8 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     held: (path) => store.held(path),
     erasures: () => store.erasures(),
     doomed: () => store.doomed(),
+    hint: (key) => store.hint(key),
+    hintsAfter: (after, limit) => store.hintsAfter(after, limit),
     cursor: (diskId) => store.cursor(diskId),
     rowsOfChunk: (chunk) => store.rowsOfChunk(chunk),
     stripeOf: (chunk) => store.stripeOf(chunk),

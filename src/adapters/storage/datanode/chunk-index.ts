@@ -16,11 +16,6 @@ export class ChunkIndex {
     this.#stripes = stripes;
   }
 
-  /** Total size of all copies, each counted once. Reads the whole table. */
-  bytes(): number {
-    return this.#sql.chunkBytes.row()?.[0] ?? 0;
-  }
-
   rowsOf(chunk: ChunkId): readonly ChunkRow[] {
     return this.#sql.rowsOfChunk.rows(chunk).map(([owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
   }
@@ -41,7 +36,7 @@ export class ChunkIndex {
     return this.#growth(chunk, () => {
       this.#sql.dropChunk.run(chunk, owner);
       this.#sql.spare.run(chunk, owner);
-      if (this.rowsOf(chunk).length === 0) this.#stripes.dropStripe(chunk);
+      if (this.#sql.rowsOfChunk.row(chunk) === undefined) this.#stripes.dropStripe(chunk);
     });
   }
 
@@ -60,7 +55,7 @@ export class ChunkIndex {
   }
 
   #copyBytes(chunk: ChunkId): number {
-    const sizeBytes = this.#sql.rowsOfChunk.rows(chunk).reduce((most, [, size]) => Math.max(most, size), 0);
+    const sizeBytes = this.#sql.chunkSize.row(chunk)?.[0] ?? 0;
     return sizeBytes > 0 && this.#stripes.hasCopy(chunk) ? sizeBytes : 0;
   }
 }

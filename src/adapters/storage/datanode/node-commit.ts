@@ -4,14 +4,16 @@
  */
 
 import { assert } from "../../../core/base/errors.ts";
-import type { Path } from "../../../core/base/ids.ts";
+import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { NodeWrites, VersionBytes } from "../../../core/datanode-ports.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import { rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
 import type { ChunkIndex } from "./chunk-index.ts";
+import type { ChunkCounter, ChunkTotals } from "./chunk-totals.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
+import type { HintTable } from "./hint-table.ts";
 import type { NodeMeta } from "./node-meta.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
@@ -24,18 +26,17 @@ export interface NodeTables {
   readonly stripes: StripeTables;
   readonly index: PathIndex;
   readonly garbage: GarbageTables;
+  readonly hints: HintTable;
+  readonly counter: ChunkCounter;
   readonly meta: NodeMeta;
 }
 
-export interface Totals {
+export interface Totals extends ChunkTotals {
   /** The highest sequence of any row or erasure. */
   readonly sequence: number;
   /** The lowest sequence of any row, at most 0. */
   readonly oldest: number;
   readonly files: number;
-  readonly chunkBytes: number;
-  readonly shards: number;
-  readonly shardBytes: number;
 }
 
 export class NodeCommit implements RowTransaction<VersionRow> {
@@ -54,6 +55,8 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   readonly #tables: NodeTables;
   readonly #writes: NodeWrites;
   readonly #newest: (path: Path) => CachedRegister | undefined;
+  readonly #countedThrough: string;
+  #hasChangedTotals = false;
   #sequence: number;
   #oldest: number;
   #files: number;
@@ -70,6 +73,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     this.#sequence = totals.sequence;
     this.#oldest = totals.oldest;
     this.#files = totals.files;
+    this.#countedThrough = totals.countedThrough;
     this.#chunkBytes = totals.chunkBytes;
     this.#shards = totals.shards;
     this.#shardBytes = totals.shardBytes;
@@ -81,6 +85,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
       sequence: this.#sequence,
       oldest: this.#oldest,
       files: this.#files,
+      countedThrough: this.#countedThrough,
       chunkBytes: this.#chunkBytes,
       shards: this.#shards,
       shardBytes: this.#shardBytes,
@@ -90,18 +95,27 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   /** Writes the rows of this commit. Must run within a transaction. */
   write(): void {
     assert(this.registers.size === 0 && this.logged.length === 0, "a commit that was rolled back is not used again");
-    const { chunks, meta, garbage, index } = this.#tables;
+    const { chunks, meta, garbage, index, hints, counter } = this.#tables;
     const writes = this.#writes;
     writeRows(this, writes);
     index.deleteOldest();
     garbage.write(writes);
-    for (const chunk of writes.chunks) this.#chunkBytes += chunks.put(chunk);
-    for (const stripe of writes.stripes ?? []) this.#chunkBytes += chunks.putStripe(stripe);
-    for (const chunk of writes.droppedStripes ?? []) this.#chunkBytes += chunks.dropStripe(chunk);
-    for (const chunk of writes.droppedChunks) this.#chunkBytes += chunks.drop(chunk);
+    hints.write(writes.hints);
+    for (const row of writes.chunks) this.#count(row.chunk, chunks.put(row));
+    for (const stripe of writes.stripes ?? []) this.#count(stripe.chunk, chunks.putStripe(stripe));
+    for (const chunk of writes.droppedStripes ?? []) this.#count(chunk, chunks.dropStripe(chunk));
+    for (const row of writes.droppedChunks) this.#count(row.chunk, chunks.drop(row));
     for (const { shard, sizeBytes } of writes.shards ?? []) this.#setShard(shard, sizeBytes);
     for (const shard of writes.droppedShards ?? []) this.#setShard(shard, undefined);
     meta.write(writes);
+    if (this.#hasChangedTotals) counter.save(meta.incarnation, this.totals);
+  }
+
+  /** Adds a chunk's growth to the totals, unless the count of the index has yet to reach that chunk. */
+  #count(chunk: ChunkId, growthBytes: number): void {
+    if (growthBytes === 0 || chunk > this.#countedThrough) return;
+    this.#hasChangedTotals = true;
+    this.#chunkBytes += growthBytes;
   }
 
   /** Records a shard's size, or removes the shard if `sizeBytes` is undefined. */
@@ -110,6 +124,8 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     const before = stripes.shardBytes(shard);
     if (sizeBytes === undefined) stripes.dropShard(shard);
     else stripes.putShard({ shard, sizeBytes });
+    if (shard > this.#countedThrough) return;
+    this.#hasChangedTotals = true;
     this.#shards += Number(sizeBytes !== undefined) - Number(before !== undefined);
     this.#shardBytes += (sizeBytes ?? 0) - (before ?? 0);
   }

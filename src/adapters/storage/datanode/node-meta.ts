@@ -60,9 +60,18 @@ export class NodeMeta {
     return this.#committed;
   }
 
-  addIncarnation(id: string, from: number): void {
+  /** The ID of the last incarnation, or "" if there is none. */
+  get incarnation(): string {
+    return this.#committed.incarnations.at(-1)?.id ?? "";
+  }
+
+  /** `alongside` runs in the same transaction. */
+  addIncarnation(id: string, from: number, alongside: () => void): void {
     const incarnations = withIncarnation(this.#committed.incarnations, id, from);
-    const write = () => this.#sql.putMeta.run("runs", incarnationsText(incarnations));
+    const write = (): void => {
+      this.#sql.putMeta.run("runs", incarnationsText(incarnations));
+      alongside();
+    };
     this.#database.withReserve(() => this.#database.transaction(write, this.#database.pageBytes));
     this.#database.syncNow();
     this.#committed = { ...this.#committed, incarnations };

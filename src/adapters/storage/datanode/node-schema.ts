@@ -120,10 +120,7 @@ export function nodeStatements(database: Database) {
     rowsOfChunk: database.prepare<[string, number, string]>("SELECT owner, size, checksum FROM chunks WHERE chunk = ?"),
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
-    chunkBytes: database.prepare<[number]>(
-      `SELECT coalesce(sum(size), 0) FROM (SELECT chunk, max(size) AS size FROM chunks GROUP BY chunk)
-       LEFT JOIN stripes USING (chunk) WHERE copy IS NOT 0`,
-    ),
+    chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM chunks WHERE chunk = ?"),
     doomed: database.prepare<[string, string]>("SELECT chunk, owner FROM doomed"),
     doom: database.prepare<[]>("INSERT OR REPLACE INTO doomed VALUES (?, ?)"),
     spare: database.prepare<[]>("DELETE FROM doomed WHERE chunk = ? AND owner = ?"),

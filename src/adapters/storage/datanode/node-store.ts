@@ -10,6 +10,7 @@ import type {
   DiskState,
   Erasure,
   HeldFile,
+  Hint,
   NodeStore,
   NodeWrites,
   ShardRow,
@@ -34,7 +35,9 @@ import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sq
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
+import { ChunkCounter, isFullyCounted } from "./chunk-totals.ts";
 import { GarbageTables } from "./garbage-tables.ts";
+import { HintTable } from "./hint-table.ts";
 import { LoggedChanges } from "./logged-changes.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
@@ -54,6 +57,8 @@ const CHECKPOINT_BYTES_MAX = 7 * MIB;
 const YOUNG_ROWS_MAX = 8_192;
 /** With up to this many accepts between two calls of `maintain`, the store counts as idle. */
 const IDLE_ACCEPTS_MAX = 16;
+/** A start waits for this many steps of the scans of the indexes, which is enough for a small store. */
+const OPENING_STEPS = 16;
 
 export interface NodeStoreOptions {
   /** How many recent rows the path index of a small store keeps in memory; the default is YOUNG_ROWS_MAX. */
@@ -98,6 +103,8 @@ export class SqliteNodeStore implements NodeStore {
   readonly #cache = new RegisterCache();
   readonly #prefetcher: PagePrefetcher;
   #totals: Totals;
+  /** The count of the chunk index has advanced. The stored totals are still right for the part that they cover. */
+  #hasUnsavedTotals = false;
   readonly #marks: ChosenMarks;
   readonly #changes: LoggedChanges;
   /** A checkpoint that is not on stable storage yet. */
@@ -152,6 +159,8 @@ export class SqliteNodeStore implements NodeStore {
       stripes: this.#stripes,
       index: this.#index,
       garbage: this.#garbage,
+      hints: new HintTable(database),
+      counter: new ChunkCounter(database, this.#sql),
       meta: this.#meta,
     };
     const oldest = Math.min(0, this.#sql.firstSequence.row()?.[0] ?? 0);
@@ -159,9 +168,9 @@ export class SqliteNodeStore implements NodeStore {
       sequence,
       oldest,
       files: this.#index.filesAtFirst,
-      chunkBytes: this.#chunks.bytes(),
-      ...this.#stripes.shardUsage(),
+      ...this.#tables.counter.load(this.#meta.incarnation),
     };
+    for (let step = 0; step < OPENING_STEPS; step += 1) this.#scanIndexes();
     const marks = this.#sql.meta.row("chosen")?.[0];
     this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) =>
       this.#sql.pathsAfter.rows(after).flatMap(([at, path]) => (this.#index.newest(path) === at ? [at] : [])),
@@ -170,6 +179,18 @@ export class SqliteNodeStore implements NodeStore {
       newest: (path) => this.#newest(path),
       decoded: (row) => this.#decoded(row),
     });
+  }
+
+  #scanIndexes(): boolean {
+    if (isFullyCounted(this.#totals)) return this.#index.fillFilter();
+    this.#totals = { ...this.#totals, ...this.#tables.counter.countMore(this.#totals) };
+    return true;
+  }
+
+  continueOpening(): boolean {
+    assert(this.#committing === undefined, "indexes are only scanned between commits");
+    this.#hasUnsavedTotals ||= !isFullyCounted(this.#totals);
+    return this.#database.reading(() => this.#scanIndexes());
   }
 
   prefetch(path: Path, withContent: boolean): Promise<void> | undefined {
@@ -262,6 +283,7 @@ export class SqliteNodeStore implements NodeStore {
     const logBytes = logBytesOf(writes, this.#database.pageBytes);
     if (this.#database.isCheckpointDue(this.#checkpointBytes - logBytes)) this.#database.expectCheckpoint();
     try {
+      this.#tables.hints.createFor(writes.hints);
       this.#index.transaction(() => {
         if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
         commit.write();
@@ -394,7 +416,7 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   addIncarnation(incarnation: string, from: number): void {
-    this.#meta.addIncarnation(incarnation, from);
+    this.#meta.addIncarnation(incarnation, from, () => this.#tables.counter.save(incarnation, this.#totals));
   }
 
   get commits(): number {
@@ -407,6 +429,14 @@ export class SqliteNodeStore implements NodeStore {
 
   doomed(): readonly OwnedChunk[] {
     return this.#database.reading(() => this.#garbage.doomed());
+  }
+
+  hint(key: string): string | undefined {
+    return this.#database.reading(() => this.#tables.hints.get(key));
+  }
+
+  hintsAfter(after: string, limit: number): readonly Hint[] {
+    return this.#database.reading(() => this.#tables.hints.after(after, limit));
   }
 
   cursor(diskId: string): number {
@@ -436,7 +466,10 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
-    return { shards: this.#totals.shards, sizeBytes: this.#totals.shardBytes };
+    const { shards, shardBytes, countedThrough } = this.#totals;
+    // A node without shards may be removed, so an unfinished count must not report none.
+    const uncounted = isFullyCounted(this.#totals) ? 0 : this.shardsAfter(countedThrough, 1).length;
+    return { shards: shards + uncounted, sizeBytes: shardBytes };
   }
 
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
@@ -528,6 +561,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     if (this.#marks.unsaved) this.#saveMarks();
+    if (this.#hasUnsavedTotals) this.#saveTotals();
     if (isIdle) this.#index.foldWhileIdle(this.#totals);
     if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
     this.#database.syncNow();
@@ -544,6 +578,11 @@ export class SqliteNodeStore implements NodeStore {
     } finally {
       this.#database.close();
     }
+  }
+
+  #saveTotals(): void {
+    this.#hasUnsavedTotals = false; // if the disk is full, the next start counts this part again
+    this.#database.transaction(() => this.#tables.counter.save(this.#meta.incarnation, this.#totals), this.#database.pageBytes);
   }
 
   #saveMarks(): void {
@@ -575,11 +614,12 @@ function hasContent(register: CachedRegister): register is CachedRegister & { re
 
 /** Approximate growth of the write-ahead log: the accepted data, and a page for each trim and chunk. */
 function logBytesOf(
-  { accepts, trims, chunks, contents = [], dropped = [], erased = [], stripes = [], shards = [] }: NodeWrites,
+  { accepts, trims, chunks, contents = [], dropped = [], erased = [], stripes = [], shards = [], hints = [] }: NodeWrites,
   pageBytes: number,
 ): number {
   let bytes = (2 + trims.length + chunks.length + dropped.length + 2 * (contents.length + erased.length)) * pageBytes;
   bytes += (stripes.length + shards.length) * pageBytes;
+  for (const [key, value = ""] of hints) bytes += 2 * (key.length + value.length);
   for (const { head, content } of contents) bytes += head.length + content.length;
   for (const { head, content, earlier = [] } of accepts)
     for (const row of [{ head, content }, ...earlier]) bytes += row.head.length + (row.content?.length ?? 0);

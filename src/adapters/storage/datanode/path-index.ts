@@ -41,8 +41,8 @@ const STEP_FILES_PER_ACCEPT = 4;
 const IDLE_STEPS = 2;
 /** Trimmed rows are deleted in portions of this fraction of the young rows. A portion takes about 3 ms. */
 const TRIMMED_PORTIONS = 32;
-/** Number of paths per read when the index is opened. */
-const OPENING_PATHS = 4096;
+/** Number of paths per read while the filter is filled. */
+const FILTER_STEP_PATHS = 2_048;
 /** Approximate size of a table row, including its share of a half-full page. */
 const ROW_BYTES = 128;
 
@@ -102,6 +102,8 @@ export class PathIndex {
   #youngBytes = 0;
   /** A Bloom filter that contains every path in the table, and some that were removed from it. */
   readonly #inTable = new PathFilter();
+  /** The last path that has been read into the filter. Undefined when the filter is complete; until then it is not used. */
+  #filledThrough: Path | undefined = "";
   /** Number of files when the index was opened. */
   readonly filesAtFirst: number;
   /** The sequences of rows that were trimmed but are still on disk. */
@@ -121,23 +123,24 @@ export class PathIndex {
     this.#through = Math.min(last, storedCount(this.#sql.meta.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
     for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
       this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
-    const isNew = (path: Path): boolean => !this.#inTable.mayHold(path) || this.#sql.rows.row(path) === undefined;
-    this.filesAtFirst = this.#readTable() + [...this.#young.now.keys()].sort().filter(isNew).length;
+    const files = storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", database.path);
+    this.#inTable.expect(files);
+    this.fillFilter();
+    const isNew = (path: Path): boolean => !this.#mayBeInTable(path) || this.#sql.rows.row(path) === undefined;
+    this.filesAtFirst = files + [...this.#young.now.keys()].sort().filter(isNew).length;
   }
 
-  /** Fills the filter if the table fits into it, and returns the number of files in the table. */
-  #readTable(): number {
-    const files = storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", this.#database.path);
-    this.#inTable.expect(files);
-    if (this.#inTable.isFull) return files;
-    let after: Path = "";
-    for (;;) {
-      const rows = this.#sql.pathsAfter.rows(after, OPENING_PATHS);
-      for (const [path] of rows) this.#inTable.add(path);
-      const last = rows.at(-1);
-      if (last === undefined) return files;
-      [after] = last;
-    }
+  /** Adds the next paths of the table to the filter, and returns whether more may be left. */
+  fillFilter(): boolean {
+    if (this.#filledThrough === undefined) return false;
+    const rows = this.#inTable.isFull ? [] : this.#sql.pathsAfter.rows(this.#filledThrough, FILTER_STEP_PATHS);
+    for (const [path] of rows) this.#inTable.add(path);
+    this.#filledThrough = rows[FILTER_STEP_PATHS - 1]?.[0];
+    return this.#filledThrough !== undefined;
+  }
+
+  #mayBeInTable(path: Path): boolean {
+    return this.#filledThrough !== undefined || this.#inTable.mayHold(path);
   }
 
   /** All rows of a file, in no particular order. There is one per kept version. */
@@ -150,7 +153,7 @@ export class PathIndex {
   /** The row with the bytes of the version that an operation created. */
   rowOf(path: Path, operationId: string): VersionRow | undefined {
     const young = this.#young.now.get(path)?.find((row) => row.operationId === operationId);
-    if (young !== undefined || !this.#inTable.mayHold(path)) return young;
+    if (young !== undefined || !this.#mayBeInTable(path)) return young;
     const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => this.#isVisible(sequence));
     return old && { sequence: old[0], operationId };
   }
@@ -164,7 +167,7 @@ export class PathIndex {
 
   /** Whether `newest` has to read the table. */
   needsTable(path: Path): boolean {
-    return !this.#young.now.has(path) && this.#inTable.mayHold(path);
+    return !this.#young.now.has(path) && this.#mayBeInTable(path);
   }
 
   /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
@@ -285,7 +288,7 @@ export class PathIndex {
   }
 
   #tableRows(path: Path): VersionRow[] {
-    if (!this.#inTable.mayHold(path)) return [];
+    if (!this.#mayBeInTable(path)) return [];
     const rows = this.#sql.rows.rows(path).filter(([sequence]) => this.#isVisible(sequence));
     return rows.map(([sequence, operationId]) => ({ sequence, operationId }));
   }

@@ -32,7 +32,6 @@ function statements(database: Database) {
     dropStripe: database.prepare<[]>("DELETE FROM stripes WHERE chunk = ?"),
     shard: database.prepare<[number]>("SELECT size FROM shards WHERE shard = ?"),
     shardsAfter: database.prepare<[string, number]>("SELECT * FROM shards WHERE shard > ? ORDER BY shard LIMIT ?"),
-    shardUsage: database.prepare<[number, number]>("SELECT count(*), coalesce(sum(size), 0) FROM shards"),
     putShard: database.prepare<[]>("INSERT OR REPLACE INTO shards VALUES (?, ?)"),
     dropShard: database.prepare<[]>("DELETE FROM shards WHERE shard = ?"),
   };
@@ -76,12 +75,6 @@ export class StripeTables {
 
   shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
     return this.#sql.shardsAfter.rows(after, limit).map(([shard, sizeBytes]) => ({ shard, sizeBytes }));
-  }
-
-  /** The number and total size of the shards on this disk. Scans the whole table. */
-  shardUsage(): { readonly shards: number; readonly shardBytes: number } {
-    const [shards, shardBytes] = this.#sql.shardUsage.row() ?? [0, 0];
-    return { shards, shardBytes };
   }
 
   putShard({ shard, sizeBytes }: ShardRow): void {

@@ -16,6 +16,7 @@ import type {
   DiskState,
   Erasure,
   HeldFile,
+  Hint,
   NodeStore,
   NodeWrites,
   ShardRow,
@@ -69,7 +70,17 @@ export class MemoryNodeStore implements NodeStore {
   readonly #doomed = new JournaledMap<string, OwnedChunk>();
   readonly #stripes = new JournaledMap<ChunkId, StripeRow>();
   readonly #shards = new JournaledMap<ShardName, ShardRow>();
-  readonly #tables = [this.rows, this.#chunks, this.#stripes, this.#shards, this.#cursors, this.#erasures, this.#doomed];
+  readonly #hints = new JournaledMap<string, string>();
+  readonly #tables = [
+    this.rows,
+    this.#chunks,
+    this.#stripes,
+    this.#shards,
+    this.#cursors,
+    this.#erasures,
+    this.#doomed,
+    this.#hints,
+  ];
   /** The commit that is being flushed. */
   #flushing: { readonly writes: NodeWrites } | undefined;
 
@@ -117,6 +128,7 @@ export class MemoryNodeStore implements NodeStore {
     for (const row of writes.doomed ?? []) this.#doomed.set(rowName(row), row);
     for (const row of writes.droppedChunks) this.#doomed.set(rowName(row), undefined);
     for (const { partition, floor, forgotten } of writes.erasures ?? []) this.#erasures.set(partition, { floor, forgotten });
+    for (const [key, value] of writes.hints ?? []) this.#hints.set(key, value);
     for (const { diskId, sequence } of writes.cursors ?? []) this.#cursors.set(diskId, sequence);
   }
 
@@ -153,6 +165,7 @@ export class MemoryNodeStore implements NodeStore {
     this.#cursors.copyFrom(other.#cursors);
     this.#erasures.copyFrom(other.#erasures);
     this.#doomed.copyFrom(other.#doomed);
+    this.#hints.copyFrom(other.#hints);
     this.diskState = other.diskState;
   }
 
@@ -265,6 +278,15 @@ export class MemoryNodeStore implements NodeStore {
 
   shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
     return pageOf(this.#shards.now, after, limit);
+  }
+
+  hint(key: string): string | undefined {
+    return this.#hints.now.get(key);
+  }
+
+  hintsAfter(after: string, limit: number): readonly Hint[] {
+    const later = [...this.#hints.now].filter(([key]) => compareUtf8(key, after) > 0);
+    return later.sort(([one], [other]) => compareUtf8(one, other)).slice(0, limit);
   }
 
   shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
