@@ -88,7 +88,8 @@ export class Leader {
     const totals = () => catalogue.totals();
     const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, heartbeat, totals });
     this.#rebalancer = rebalancer;
-    const planned = { runtime, maps, totals, partitionBytes: () => rebalancer.partitionBytes() };
+    const noteRequest = (): void => rebalancer.noteRequest();
+    const planned = { runtime, maps, totals, noteRequest, partitionBytes: () => rebalancer.partitionBytes() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
     this.leaving = new LeavingNodes({
       ...planned,
@@ -158,7 +159,7 @@ export class Leader {
     this.monitoring.heard(request, this.maps.map);
     this.liveStorage.heard(request);
     if (this.#shared.nodes.haveReportedTime) this.accounts.markExpired().catch(this.#given.onFatal);
-    return reply;
+    return this.#rebalancer.isRequested ? { ...reply, movesRequested: true } : reply;
   }
 
   /**

@@ -23,6 +23,7 @@ export function waitingRepairFindings(observations: Observations): readonly Doct
     ...report("replacement-waits", (names) => `the copies of ${names} are not re-created elsewhere`, []),
     ...report("repair-waits", (names) => `repair and rebalancing wait for disk space on ${names}`, [
       "qdfs du --reclaimable   # shows what deleted files and old versions take",
+      "qdfs purge / --dry-run   # without --dry-run, they are permanently deleted, and the repair can use their space",
       addition(map, "on another disk; the repair then continues by itself"),
       ...cancelHints(observations),
     ]),

@@ -33,7 +33,7 @@ export interface HoldersParts {
 export type HolderAnswer = "held" | "missing" | "silent";
 
 /** The disk space that a holder must have for a shard that will be sent to it. */
-export type ShardSpace = Pick<Vouch, "repairBytes" | "encoding">;
+export type ShardSpace = Pick<Vouch, "repairBytes" | "encoding" | "sparesTrash">;
 
 export class Holders {
   readonly #parts: HoldersParts;

@@ -1,21 +1,44 @@
 /**
  * Keeps catch-up, migrations and the rebuilding of shards out of the disk's headroom (cluster/headroom.ts). They ask here before
- * they store bytes that this node has never had. Replacing a damaged copy needs no permission.
+ * they store bytes that this node has never had. Replacing a damaged copy needs no permission. Work that spares the trash
+ * (trash-first.ts) stops earlier, and does not hold up the rest.
  */
 
 import { QdfsError } from "../../core/base/errors.ts";
-import { ENCODING_HEADROOM, formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { inodeGoalOf } from "../../core/base/inodes.ts";
+import {
+  bytesBeforePurging,
+  ENCODING_HEADROOM,
+  formatHeadroom,
+  REPAIR_HEADROOM,
+  REPAIR_MARGINS,
+  spareBytes,
+} from "../../core/cluster/capacity/headroom.ts";
+import { moveSparesTrash, shardsSpareTrash, TRASH_COMES_FIRST } from "../../core/cluster/capacity/trash-first.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { roleForChunk } from "../../core/register/holdings.ts";
+import type { ClusterMap, Stripe, Vouch } from "../../core/wire/messages.ts";
+import { shardBytesOf } from "../../core/wire/stripe.ts";
 import type { Alarms } from "./alarms.ts";
 import { diskUsageOf } from "./disk-usage.ts";
 
 const WAITING = `missing copies or shards are not stored here for now: ${formatHeadroom(REPAIR_HEADROOM)}`;
+const POSTPONED = `automatic repair and rebalancing have stopped here: ${TRASH_COMES_FIRST}`;
+/** Work that waits is tried again within a minute. So after this long without a refusal, it is not wanted any more. */
+const POSTPONED_MS = 90_000;
 
-type WriteKind = "file" | "inline" | "encoding";
+export type WriteKind = "file" | "inline" | "encoding" | "sparing-trash";
 
 export interface RepairSpaceParts {
   readonly store: Pick<NodeStore, "usage" | "reusableBytes">;
-  readonly files: Pick<ChunkFiles, "freeBytes" | "fileSystem">;
+  readonly files: Pick<ChunkFiles, "freeBytes" | "fileSystem" | "inodes">;
+  readonly runtime: Pick<Runtime, "clock">;
+  readonly maps: { readonly map: ClusterMap; readonly self: NodeNumber };
+  readonly heartbeats: { readonly areMovesRequested: boolean };
   readonly alarms: Alarms;
 }
 
@@ -27,6 +50,8 @@ export class RepairSpace {
   #writingBytes = 0;
   /** The size of the largest write that waits; 0: none. */
   #refusedBytes = 0;
+  /** The last write that was refused for the sake of the trash. */
+  #postponed: { readonly sizeBytes: number; readonly atMs: number; readonly situation: string } | undefined;
 
   constructor(parts: RepairSpaceParts) {
     this.#parts = parts;
@@ -37,9 +62,30 @@ export class RepairSpace {
     return this.#refusedBytes > 0;
   }
 
-  /** @throws QdfsError STORAGE_FULL if `isExhausted` */
-  requireAny(): void {
+  /** Whether writes of any kind wait for space. */
+  get isWaiting(): boolean {
+    return this.isExhausted || this.#postponed !== undefined;
+  }
+
+  /** The kind of write by which this node gets a copy of a chunk that it lacks. */
+  kindOfCopy(chunk: ChunkId): WriteKind {
+    const { maps, heartbeats } = this.#parts;
+    const { map, self } = maps;
+    const isMoved = roleForChunk(map, self, chunk) === "joining";
+    return isMoved && moveSparesTrash(map, chunkPartitionOf(map, chunk), heartbeats.areMovesRequested) ? "sparing-trash" : "file";
+  }
+
+  /** What this node asks of a holder before it moves or rebuilds a shard of the stripe. */
+  spaceForShard(chunk: ChunkId, stripe: Stripe): Pick<Vouch, "repairBytes" | "sparesTrash"> {
+    const { maps, heartbeats } = this.#parts;
+    const sparesTrash = shardsSpareTrash(maps.map, chunkPartitionOf(maps.map, chunk), stripe, heartbeats.areMovesRequested);
+    return { repairBytes: shardBytesOf(stripe), ...(sparesTrash && { sparesTrash }) };
+  }
+
+  /** @throws QdfsError STORAGE_FULL if a write of this kind was refused, and still does not fit */
+  requireAny(kind: WriteKind): void {
     if (this.isExhausted) throw new QdfsError("STORAGE_FULL", WAITING);
+    if (kind === "sparing-trash" && this.#postponed !== undefined) throw this.#postpone(this.#postponed.sizeBytes);
   }
 
   /**
@@ -49,12 +95,13 @@ export class RepairSpace {
   reserve(sizeBytes: number, kind: WriteKind): void {
     if (sizeBytes === 0) return;
     this.#spareBytes ??= this.#measure();
+    if (kind === "sparing-trash" && !this.#sparesTrash(sizeBytes)) throw this.#postpone(sizeBytes);
     if (sizeBytes <= this.#spareBytes || sizeBytes <= this.#spareBytes + this.#extraBytes(kind)) {
       this.#spareBytes -= sizeBytes;
       return;
     }
     this.#refusedBytes = Math.max(this.#refusedBytes, sizeBytes);
-    this.#parts.alarms.set("repair-waits", WAITING);
+    this.#updateAlarm();
     throw new QdfsError("STORAGE_FULL", WAITING);
   }
 
@@ -72,10 +119,45 @@ export class RepairSpace {
   /** Call this regularly. Returns true if the writes that were refused should be tried again now. */
   refresh(): boolean {
     this.#spareBytes = undefined;
-    if (!this.isExhausted || this.#measure() < this.#refusedBytes) return false;
-    this.#refusedBytes = 0;
-    this.#parts.alarms.set("repair-waits", "");
-    return true;
+    if (!this.isWaiting) return false;
+    if (!this.#isStillPostponed()) this.#postponed = undefined;
+    const hasRoomAgain = this.isExhausted && this.#measure() >= this.#refusedBytes;
+    if (hasRoomAgain) this.#refusedBytes = 0;
+    this.#updateAlarm();
+    return hasRoomAgain;
+  }
+
+  #updateAlarm(): void {
+    this.#parts.alarms.set("repair-waits", this.isExhausted ? WAITING : this.isWaiting ? POSTPONED : "");
+  }
+
+  /** Whether automatic purging stays away, for both bytes and inodes, after this write and those that were reserved. */
+  #sparesTrash(sizeBytes: number): boolean {
+    const { files, store } = this.#parts;
+    const inodes = files.inodes();
+    const usage = diskUsageOf(this.#parts, store.reusableBytes());
+    const measuredBytes = this.#measure();
+    const reservedBytes = this.#writingBytes + Math.max(0, measuredBytes - (this.#spareBytes ?? measuredBytes));
+    return inodes.free >= inodeGoalOf(inodes).goal && sizeBytes + reservedBytes <= bytesBeforePurging(usage, REPAIR_MARGINS);
+  }
+
+  #postpone(sizeBytes: number): QdfsError {
+    this.#postponed = { sizeBytes, atMs: this.#parts.runtime.clock.monotonicMs(), situation: this.#situation() };
+    this.#updateAlarm();
+    return new QdfsError("STORAGE_FULL", POSTPONED);
+  }
+
+  #isStillPostponed(): boolean {
+    if (this.#postponed === undefined) return false;
+    const { sizeBytes, atMs, situation } = this.#postponed;
+    const isWanted = situation === this.#situation() && this.#parts.runtime.clock.monotonicMs() - atMs < POSTPONED_MS;
+    return isWanted && !this.#sparesTrash(sizeBytes);
+  }
+
+  /** A fingerprint that changes when an absent disk returns, a new one joins, or a command takes over. */
+  #situation(): string {
+    const { maps, heartbeats } = this.#parts;
+    return `${maps.map.policy.autoPurge} ${heartbeats.areMovesRequested} ${maps.map.nodes.map(standingOf)}`;
   }
 
   /** Inline bytes may also use the free pages of the database, and encoding may use part of the headroom. */

@@ -39,6 +39,8 @@ export class Heartbeats {
   #askingPeer = false;
   /** The loads of the other nodes, from the last heartbeat. */
   loads: readonly NodeLoad[] = [];
+  /** Whether the leader has said that the current rebalancing follows from a command (trash-first.ts). */
+  areMovesRequested = false;
 
   /**
    * `joined` is the request with which this node joined. `report` is told whether the previous heartbeat reached a SuperNode.
@@ -105,6 +107,7 @@ export class Heartbeats {
     try {
       const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request), SUPERNODE_HEDGE_MS);
       this.loads = answer.loads;
+      this.areMovesRequested = answer.movesRequested === true;
       // The count goes back if a virtual machine is restored with its memory.
       this.#serial = Math.max(this.#serial, answer.newestSerial ?? 0);
       if (answer.map !== null) await this.#maps.adopt(answer.map);

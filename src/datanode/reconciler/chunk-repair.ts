@@ -113,7 +113,8 @@ export class ChunkRepair {
       const bytes = await this.#fetch(row);
       if (chunks.bad.neededRow(chunk) === undefined) return true; // by now it is doomed, or was replaced in another way
       if (typeof bytes !== "string") {
-        await repairSpace.use(addedBytes, "file", () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
+        const kind = repairSpace.kindOfCopy(chunk);
+        await repairSpace.use(addedBytes, kind, () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
         return true;
       }
       if (tries === 0 || (await this.#isNamed(row))) {
@@ -218,14 +219,15 @@ export class ChunkRepair {
 
   async #copy(wanted: ChunkAt): Promise<Taken> {
     const { chunks, repairSpace } = this.#parts;
-    repairSpace.requireAny();
+    const kind = repairSpace.kindOfCopy(wanted.chunk);
+    repairSpace.requireAny(kind);
     const bytes = await this.#sources.inTurn(() => this.#fetch(wanted));
     if (bytes === "unknown") return "unavailable";
     if (bytes === "lost") return "lost";
     if (await chunks.shareOne(wanted)) return "held"; // it has arrived for another owner meanwhile
     if (chunks.held(wanted.chunk).length > 0) return "unavailable"; // a client has stored something else under this name
     const [sizeBytes, body] = [bytes.length, this.#bodyInTurn(bytes)];
-    await repairSpace.use(sizeBytes, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, body, wanted.checksum));
+    await repairSpace.use(sizeBytes, kind, () => chunks.putChunk(wanted.chunk, wanted.owner, body, wanted.checksum));
     return { sizeBytes };
   }
 
@@ -255,7 +257,7 @@ export class ChunkRepair {
     if (chunks.bad.has(wanted.chunk)) return;
     const taken = await this.take(wanted).catch((error: unknown) => {
       // The head is stored anyway. Anti-entropy fetches the chunk when there is room again.
-      if (codeOf(error) !== "STORAGE_FULL" || !this.#parts.repairSpace.isExhausted) throw error;
+      if (codeOf(error) !== "STORAGE_FULL" || !this.#parts.repairSpace.isWaiting) throw error;
     });
     if (taken === "unavailable" || taken === "lost") chunks.bad.add(wanted, "it is missing", { isExpected: true });
   }

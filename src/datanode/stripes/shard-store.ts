@@ -147,11 +147,11 @@ export class ShardStore {
    * Confirms ("vouches for") the intact shards, which cancels their pending deletion (P42). Returns the indexes of the others.
    * @throws QdfsError STORAGE_FULL if a repair announces new shards that do not fit
    */
-  async vouch({ shards, verify, repairBytes = 0, encoding }: Vouch): Promise<number[]> {
+  async vouch({ shards, verify, repairBytes = 0, encoding, sparesTrash }: Vouch): Promise<number[]> {
     const { repairSpace, store } = this.#parts;
+    const kind = encoding ? "encoding" : sparesTrash ? "sparing-trash" : "file";
     if (repairBytes > 0)
-      for (const shard of shards)
-        if (store.shardBytes(shard) === undefined) repairSpace.reserve(repairBytes, encoding ? "encoding" : "file");
+      for (const shard of shards) if (store.shardBytes(shard) === undefined) repairSpace.reserve(repairBytes, kind);
     if (verify) for (const shard of shards) await this.verify(shard);
     return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
   }

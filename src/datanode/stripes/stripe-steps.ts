@@ -185,7 +185,7 @@ export class StripeSteps {
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;
     };
-    const space = { repairBytes: shardBytesOf(stripe) };
+    const space = this.#parts.repairSpace.spaceForShard(chunk, stripe);
     const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf, space);
     if (hasWrongShard) {
       await this.#restoreCopy(attempt, row, recorded);

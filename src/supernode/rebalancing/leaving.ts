@@ -54,6 +54,8 @@ export interface LeavingNodesParts {
   readonly partitionBytes: () => number;
   /** How many times longer than typical the moves in progress take. */
   readonly slowdown: () => number;
+  /** Called when a command has asked for the current placement. */
+  readonly noteRequest: () => void;
   /** A DataNode that is silent for this long is replaced; null: never. */
   readonly replaceAfterMs?: number | null | undefined;
 }
@@ -110,6 +112,7 @@ export class LeavingNodes {
       if (!acceptLoss) refuseLoss(map, [number], { losing: plan.losing.length, shardLoss });
       return { map: withoutEmptyDead(withStanding(map, number, plan.standing)), plan, shardLoss };
     });
+    if (!dryRun && step !== LeaveStep.REMOVE) this.#parts.noteRequest();
     const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
     const reply = this.#reply(plan.transfers, plan.losing, plan.remaining);
     const isRepeated = before !== undefined && standingOf(before) === plan.standing;

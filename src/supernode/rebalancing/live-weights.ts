@@ -11,6 +11,8 @@ import { type LiveQuorumParts, planOf } from "./live-quorum.ts";
 export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "partitionBytes"> {
   /** The capacity in the DataNode's last heartbeat, or undefined if it has sent none to this leader. */
   readonly capacityBytes: (node: NodeNumber) => number | undefined;
+  /** Called when a command has asked for the current placement. */
+  readonly noteRequest: () => void;
 }
 
 export class LiveWeights {
@@ -43,6 +45,7 @@ export class LiveWeights {
       const fits = { fitsBytesBefore: before.fitsBytes, fitsBytes: after.fitsBytes, limiting: after.limiting };
       return { map: dryRun ? map : next, reply: { nodes, ...fits, partitions, sizeBytes, aboutMs } };
     });
+    if (!dryRun) this.#parts.noteRequest();
     return reply;
   }
 

@@ -19,6 +19,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { formatHeadroom, MOVE_HEADROOM } from "../../core/cluster/capacity/headroom.ts";
+import { moveSparesTrash, TRASH_COMES_FIRST } from "../../core/cluster/capacity/trash-first.ts";
 import { configurationOf, isReplica, replicasOf } from "../../core/cluster/map/map.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
 import {
@@ -32,7 +33,7 @@ import {
   takenBack,
 } from "../../core/cluster/map/rebalance-plan.ts";
 import { isRebuild } from "../../core/cluster/map/rebuild.ts";
-import { deadOf, isGone, placeable } from "../../core/cluster/map/standing.ts";
+import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../core/cluster/map/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -43,9 +44,10 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
-import { type LastHeartbeat, MoveBudget } from "./rebalance-budget.ts";
+import { type LastHeartbeat, MoveBudget, type SpaceLimit } from "./rebalance-budget.ts";
 import { slowdownOf } from "./rebalance-rates.ts";
 import { RemainingTime } from "./remaining-time.ts";
+import { planAvoiding, shortOfSpace } from "./room-plan.ts";
 
 /** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */
 const REBALANCE_CALM_MS = 2_000;
@@ -77,6 +79,12 @@ interface Steps {
   readonly changes: ReadonlyMap<number, Configuration>;
   /** Partitions whose new set alone is enough from now on. */
   readonly ended: readonly number[];
+}
+
+/** A planned move that does not fit on this DataNode. */
+interface WaitingMove {
+  readonly node: NodeNumber;
+  readonly limit: SpaceLimit;
 }
 
 const NOTHING_MOVED = { partitions: 0, files: 0, chunks: 0, sizeBytes: 0 };
@@ -116,6 +124,9 @@ export class Rebalancer {
   /** Whether the last step left partitions changing, so that the next step follows sooner. */
   #isMoving = false;
   #awaitedCopies: number;
+  /** The places of the DataNodes after the last command, until something else changes them. */
+  #requestedPlaces: string | undefined;
+  #hasStalledNode = false;
 
   constructor({ runtime, workers, nodes, maps, heartbeat, totals, calmMs, changingMax, awaitedCopies = 0 }: RebalancerParts) {
     this.#awaitedCopies = awaitedCopies;
@@ -142,9 +153,19 @@ export class Rebalancer {
 
   /** Wakes the rebalancer after a change of the map, because there may be partitions to move. */
   poke(): void {
+    if (this.isRequested && this.#requestedPlaces !== placesOf(this.#maps.map)) this.#requestedPlaces = undefined;
     if (this.#worker.isRunning) return;
     this.#plan(this.#maps.map);
     this.#worker.schedule(Math.min(this.#calmMs, REBALANCE_IDLE_MS));
+  }
+
+  /** Notes that a command has asked for the current placement. A new leader does not know that, and spares the trash. */
+  noteRequest(): void {
+    this.#requestedPlaces = placesOf(this.#maps.map);
+  }
+
+  get isRequested(): boolean {
+    return this.#requestedPlaces !== undefined;
   }
 
   /** The state of all moves, for people; null: every partition is where it belongs. */
@@ -156,7 +177,8 @@ export class Rebalancer {
     const carried = changing.flatMap(([partition]) => this.#carried.get(partition) ?? []);
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
-    blocked.push(...[...this.#waitingForRoom(map).keys()].map((node) => `${nodeName(node)} has no room`));
+    for (const [node, moves] of this.#waitingForRoom(map))
+      blocked.push(`${nodeName(node)} has no room${waitsForTrash(moves) ? " unless the trash is purged" : ""}`);
     const open = new Set([...changing.map(([partition]) => partition), ...this.#moves.map(({ partition }) => partition)]);
     const moved = this.#done.difference(open).size;
     const left = this.#itemsLeft(open.size);
@@ -179,27 +201,29 @@ export class Rebalancer {
   /** An alarm for each DataNode that should get partitions, but has no room for them. */
   alarms(): readonly NodeAlarm[] {
     this.#plan(this.#maps.map);
-    return [...this.#waitingForRoom(this.#maps.map)].map(([node, { length }]) => {
-      const words = [`${formatMany(length, "partition")} cannot be copied to it: ${formatHeadroom(MOVE_HEADROOM)}`];
+    return [...this.#waitingForRoom(this.#maps.map)].map(([node, moves]) => {
+      const why = waitsForTrash(moves) ? TRASH_COMES_FIRST : formatHeadroom(MOVE_HEADROOM);
+      const words = [`${formatMany(moves.length, "partition")} cannot be copied to it: ${why}`];
       return { node, alarm: { kind: "repair-waits", count: 1, words } };
     });
   }
 
   /** The planned moves that do not fit, by the DataNode that lacks the room. */
-  #waitingForRoom(map: ClusterMap): ReadonlyMap<NodeNumber, readonly unknown[]> {
+  #waitingForRoom(map: ClusterMap): ReadonlyMap<NodeNumber, readonly WaitingMove[]> {
     if (this.#moves.length === 0) return new Map();
     const [budget, up] = [this.#budget(map), upIn(map)];
-    const nodes = this.#begins(map).flatMap(({ partition, next }) =>
-      joiningIn(next).filter((node) => up.has(node) && budget.lacksRoom(node, partition)),
-    );
-    return Map.groupBy(nodes, (node) => node);
+    const waiting = this.#begins(map).flatMap(({ partition, next }) => {
+      const limit = budget.limitOf(partition);
+      return joiningIn(next).flatMap((node) => (up.has(node) && budget.lacksRoom(node, limit) ? [{ node, limit }] : []));
+    });
+    return Map.groupBy(waiting, ({ node }) => node);
   }
 
   #budget(map: ClusterMap): MoveBudget {
     const nowMs = this.#runtime.clock.monotonicMs();
     this.#joined = this.#joined.filter(({ atMs }) => nowMs - atMs < SPACE_REPORTED_MS);
     const justJoined = this.#joined.map(({ node }) => node);
-    return new MoveBudget(map, this.#heartbeat, justJoined);
+    return new MoveBudget(map, this.#heartbeat, justJoined, this.isRequested);
   }
 
   /** The number of files and chunks that are copied. */
@@ -293,8 +317,14 @@ export class Rebalancer {
       return done && of?.number === configuration.number && !changes.has(partition) && mayEnd(map, configuration);
     });
     for (const [partition, configuration] of ended) changes.set(partition, finished(configuration));
-    const running = changing.map(([partition, known]) => changes.get(partition) ?? known).filter(({ sets }) => sets.length > 1);
-    for (const { partition, next } of this.#withinLimit(map, this.#startable(map, budget), running)) changes.set(partition, next);
+    const startable = this.#startable(map, budget);
+    // Moves that spare the trash may be stalled for good. They must not keep the other moves from starting.
+    const ignoresTrash = (partition: number): boolean => budget.limitOf(partition) !== "trash";
+    const overtaking = this.#hasStalledNode ? startable.filter(({ partition }) => ignoresTrash(partition)) : [];
+    const counted = overtaking.length > 0 ? changing.filter(([partition]) => ignoresTrash(partition)) : changing;
+    const running = counted.map(([partition, known]) => changes.get(partition) ?? known).filter(({ sets }) => sets.length > 1);
+    for (const { partition, next } of this.#withinLimit(map, overtaking.length > 0 ? overtaking : startable, running))
+      changes.set(partition, next);
     return { changes, ended: ended.map(([partition]) => partition) };
   }
 
@@ -337,11 +367,11 @@ export class Rebalancer {
   #plan(map: ClusterMap): void {
     const { n, w, r } = map.policy;
     if (n >= this.#awaitedCopies) this.#awaitedCopies = 0; // an operator may lower N again
-    const places = placeable(map).map(({ number, zone, hostId, weight }) => [number, zone, hostId, weight]);
-    const basis = JSON.stringify([n, w, r, places, [...deadOf(map)]]);
+    const basis = JSON.stringify([n, w, r, placesOf(map), [...deadOf(map)]]);
     const known = this.#plannedFor;
-    const { noRoom, stalled } = this.#shortOfSpace(map);
-    const space = JSON.stringify([noRoom, stalled]);
+    const { noRoom, stalled } = shortOfSpace(map, this.#heartbeat, () => this.#budget(map));
+    this.#hasStalledNode = stalled.forTrash.length > 0;
+    const space = JSON.stringify([noRoom, stalled, this.isRequested]);
     if (known?.basis === basis && known.space === space && known.partitions === map.partitions && known.nodes === map.nodes)
       return;
     const sinceMs = known?.basis === basis ? known.sinceMs : this.#runtime.clock.monotonicMs();
@@ -349,22 +379,13 @@ export class Rebalancer {
     const wasIdle = this.#moves.length === 0 && known?.partitions.every(({ sets }) => sets.length === 1) !== false;
     // The idle time before a rebalance says nothing about its speed.
     if (wasIdle) this.#movingSinceMs = this.#runtime.clock.monotonicMs();
-    this.#moves = movesOf(map, new Set(noRoom));
-    this.#redirects = redirectsOf(map, new Set(stalled));
+    const sparesTrash = (partition: number): boolean => moveSparesTrash(map, partition, this.isRequested);
+    this.#moves = planAvoiding(noRoom, sparesTrash, (avoided) => movesOf(map, avoided));
+    this.#redirects = planAvoiding(stalled, sparesTrash, (avoided) => redirectsOf(map, avoided));
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;
     this.#done.clear();
     this.#remaining.reset();
-  }
-
-  /** The DataNodes that cannot take the place of a lost one, and those that have stopped taking data that is moved to them. */
-  #shortOfSpace(map: ClusterMap): Readonly<Record<"noRoom" | "stalled", readonly NodeNumber[]>> {
-    const numbers = map.nodes.map(({ number }) => number);
-    const budget = map.nodes.some(isGone) ? this.#budget(map) : undefined;
-    return {
-      noRoom: numbers.filter((node) => budget?.lacksRoom(node)),
-      stalled: numbers.filter((node) => this.#heartbeat(node)?.alarms.some(({ kind }) => kind === "repair-waits")),
-    };
   }
 
   #begins(map: ClusterMap): readonly Redirect[] {
@@ -480,6 +501,15 @@ export class Rebalancer {
     if (mover !== undefined) this.#movers.set(partition, mover);
     return mover;
   }
+}
+
+/** A fingerprint of what placement knows about the DataNodes. */
+function placesOf(map: ClusterMap): string {
+  return JSON.stringify(placeable(map).map(({ number, zone, hostId, weight }) => [number, zone, hostId, weight]));
+}
+
+function waitsForTrash(moves: readonly WaitingMove[]): boolean {
+  return moves.every(({ limit }) => limit === "trash");
 }
 
 /** A redirection to a DataNode without room takes the change back instead, if the old set is whole. It begins again later. */

@@ -8,6 +8,10 @@ export const REPAIR_HEADROOM = 0.05;
 /** The same for new shards of whole copies. It is lower still, because they free space once the copies are dropped. */
 export const ENCODING_HEADROOM = REPAIR_HEADROOM / 2;
 
+/** Work that spares the trash keeps this many margins away from automatic purging. As above, the leader stops first. */
+export const MOVE_MARGINS = 1.5;
+export const REPAIR_MARGINS = 1;
+
 export interface DiskUsage {
   /** The space that a DataNode's data takes on its disk. */
   readonly usedBytes: number;
@@ -38,6 +42,14 @@ export function purgeBelowBytes(usableBytes: number): number {
 export function spareBytes({ usedBytes, freeBytes }: DiskUsage, headroom: number): number {
   const writableBytes = freeBytes - FREE_BYTES_MIN;
   return writableBytes - headroom * Math.max(0, usedBytes + writableBytes);
+}
+
+/** The bytes that fit before automatic purging begins. A margin allows for late reports, and for the growth of database logs. */
+export function bytesBeforePurging({ usedBytes, freeBytes }: DiskUsage, margins: number): number {
+  const writableBytes = freeBytes - FREE_BYTES_MIN;
+  const lowBytes = purgeBelowBytes(Math.max(0, usedBytes + writableBytes));
+  const marginBytes = Math.max(lowBytes / 8, Math.min(lowBytes / 4, FREE_BYTES_MIN / 2));
+  return writableBytes - lowBytes - margins * marginBytes;
 }
 
 export function formatHeadroom(headroom: number): string {
