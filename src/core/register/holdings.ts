@@ -11,7 +11,7 @@ import {
   replicasOf,
 } from "../cluster/map/map.ts";
 import { isJoining } from "../cluster/map/rebalance-plan.ts";
-import { chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
+import { chunkCountOf, chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
 import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/messages.ts";
 import { isInline, isLive } from "./head.ts";
 
@@ -74,6 +74,14 @@ export function roleIn(configuration: Configuration | undefined, node: NodeNumbe
 /** Every version in the head that has bytes, newest first. */
 export function versionsOf(head: Head): readonly Version[] {
   return [head.current, ...head.history].filter(({ tombstone, version }) => !tombstone && version > 0);
+}
+
+/** Up to this many chunks, it is cheap enough to read a head once for each of them. */
+const FEW_CHUNKS_MAX = 32;
+
+/** Whether work on the chunks of this head must be done for the whole file at once, because it would be quadratic otherwise. */
+export function hasManyChunks(head: Head): boolean {
+  return versionsOf(head).reduce((sum, version) => sum + chunkCountOf(version), 0) > FEW_CHUNKS_MAX;
 }
 
 /** Looks up what the kept versions of a head say about a chunk. Undefined if none of them has it. */

@@ -4,8 +4,11 @@
  */
 import type { Path } from "../../core/base/ids.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
-import { ownedIn } from "../../core/register/holdings.ts";
+import type { ChunkRow } from "../../core/datanode-ports.ts";
+import { hasManyChunks, ownedIn, versionsOf } from "../../core/register/holdings.ts";
 import { headCodec } from "../../core/wire/codec.ts";
+import { chunksOf } from "../../core/wire/extents.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { chunkPages } from "../replica/store-pages.ts";
 import type { ChunkStore, ChunkStoreParts } from "./chunk-store.ts";
 
@@ -13,14 +16,28 @@ import type { ChunkStore, ChunkStoreParts } from "./chunk-store.ts";
 export async function reportMissingContent(parts: ChunkStoreParts & { readonly chunks: ChunkStore }): Promise<void> {
   const { store, files, chunks, runtime } = parts;
   const named = new Set<Path>();
+  const slice = new TimeSlice(runtime);
+  /** Files with many chunks are checked as a whole when the first missing one is found. */
+  const checked = new Set<Path>();
+  const isMissing = ({ chunk }: ChunkRow): boolean => files.blob(chunk) === undefined && chunks.hasCopy(chunk);
+  const report = async (row: ChunkRow | undefined): Promise<void> => {
+    if (row === undefined || !isMissing(row)) return;
+    await chunks.readCopy(row); // this tells a missing file from an unreadable one, and raises the alarm
+    if (!isUpload(row.owner)) named.add(fileOf(row.owner));
+  };
+  const check = async (row: ChunkRow): Promise<void> => {
+    const { owner } = row;
+    const register = store.register(owner);
+    if (register === undefined) return;
+    const head = headCodec.decode(register.head);
+    if (!isUpload(owner) && hasManyChunks(head)) {
+      checked.add(owner);
+      for (const { chunk } of versionsOf(head).values().flatMap(chunksOf))
+        await slice.run(() => report(store.rowsOfChunk(chunk).find((one) => one.owner === owner)));
+    } else if (ownedIn(owner, head)(row.chunk)) await report(row);
+  };
   for await (const rows of chunkPages(parts)) {
-    for (const row of rows) {
-      if (files.blob(row.chunk) !== undefined || !chunks.hasCopy(row.chunk)) continue;
-      const register = store.register(row.owner);
-      if (register === undefined || !ownedIn(row.owner, headCodec.decode(register.head))(row.chunk)) continue;
-      await chunks.readCopy(row); // this tells a missing file from an unreadable one, and raises the alarm
-      if (!isUpload(row.owner)) named.add(fileOf(row.owner));
-    }
+    for (const row of rows) if (!checked.has(row.owner) && isMissing(row)) await slice.run(() => check(row));
   }
   for (const name of named) runtime.log.warn(`this copy of the store lacks content of ${JSON.stringify(name)}`);
   if (named.size > 0)

@@ -5,7 +5,7 @@
 import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isAbsent } from "../../core/register/ballot.ts";
 import { absentHead } from "../../core/register/head.ts";
@@ -13,6 +13,7 @@ import type { NextPromise } from "../../core/register/next-promise.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { type Head, type Settled, Want } from "../../core/wire/messages.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import { Attempt } from "./attempt.ts";
@@ -20,12 +21,16 @@ import type { WaitingChange } from "./combined-changes.ts";
 import type { FileQueues } from "./file-queue.ts";
 import type { Promises, Rounds, Try } from "./rounds.ts";
 
+/** A head of this size takes about a millisecond to decode. */
+const SMALL_HEAD_BYTES = 32 * KIB;
+
 export class Settler {
   readonly #runtime: Runtime;
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
   readonly #queues: FileQueues<NextPromise, WaitingChange>;
   readonly #rounds: Rounds;
+  readonly #slice: TimeSlice;
   /** For each file, the settle that is queued but has not begun. Concurrent readers of the file share it (P11). */
   readonly #settles = new Map<Path, Promise<Settled>>();
 
@@ -35,6 +40,7 @@ export class Settler {
     this.#peers = peers;
     this.#queues = queues;
     this.#rounds = rounds;
+    this.#slice = new TimeSlice(runtime);
   }
 
   /** Makes the file's current value chosen and returns it (P11). @throws as Coordinator.mutate, but never OUTCOME_UNKNOWN */
@@ -93,20 +99,26 @@ export class Settler {
    */
   async settledHead(path: Path, how: "settle" | "settleAnew", elsewhereMs = OPERATION_BUDGET_MS): Promise<Head> {
     const [maps, peers] = [this.#maps, this.#peers];
-    if (maps.numberOf(path) !== undefined) return headOf(await this[how](path, OPERATION_BUDGET_MS));
+    if (maps.numberOf(path) !== undefined) return await this.#headOf(await this[how](path, OPERATION_BUDGET_MS));
     const configuration = configurationOf(maps.map, partitionOf(maps.map, path));
     const settle = { path, budgetMs: elsewhereMs, anew: how === "settleAnew" };
     let failure: unknown = new QdfsError("QUORUM_UNAVAILABLE", `no replica of ${path} could settle it`);
     for (const node of peers.inOrder(replicasOf(configuration))) {
       try {
         const { settled } = await peers.call(node, configuration.number, { settle }, elsewhereMs);
-        if (settled) return headOf(settled);
+        if (settled) return await this.#headOf(settled);
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
         failure = error;
       }
     }
     throw failure;
+  }
+
+  /** Many settles can end at once, so large heads are decoded in turns. */
+  #headOf({ head }: Settled): Head | Promise<Head> {
+    if (head.length > SMALL_HEAD_BYTES) return this.#slice.run(() => decodeHeld(head));
+    return head.length === 0 ? absentHead(0) : decodeHeld(head);
   }
 }
 
@@ -126,8 +138,4 @@ export async function anyHead(
     }
   }
   return undefined;
-}
-
-function headOf({ head }: Settled): Head {
-  return head.length === 0 ? absentHead(0) : decodeHeld(head);
 }

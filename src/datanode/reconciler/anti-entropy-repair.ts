@@ -13,17 +13,22 @@
  * again while we waited for the peer.
  *
  * A chunk is fetched only if the settled head of its owner names it, and with the checksum from there. A chunk that no version
- * names belongs to an upload under way, or is garbage.
+ * names belongs to an upload under way, or is garbage. The chunks of a large file are scattered over the whole comparison, so all
+ * that are missing are fetched when the first one is found.
  */
+
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
-import type { NodeStore } from "../../core/datanode-ports.ts";
+import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
-import { namedIn, roleIn } from "../../core/register/holdings.ts";
+import { hasManyChunks, holdingsOf, namedIn, roleForChunk, roleIn } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
-import { type Ballot, type Configuration, type Version, Want } from "../../core/wire/messages.ts";
+import { type Ballot, type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -64,6 +69,18 @@ export interface RepairOutcome {
   readonly sizeBytes: number;
 }
 
+/** The comparison that has found a difference. */
+export interface Comparison {
+  readonly worker: Worker;
+  /** The large files whose chunks were repaired since the comparison began, each with the last failure if there was one. */
+  readonly largeFiles: Map<Path, Promise<QdfsError | undefined>>;
+  /** Counts a further chunk that was fetched, and pauses for the rate limit. */
+  readonly fetched: (outcome: RepairOutcome) => Promise<void>;
+}
+
+/** Chunks of a large file that are fetched at a time. */
+const CHUNKS_IN_FLIGHT = 8;
+
 const NOTHING: RepairOutcome = { kind: "none", what: "", sizeBytes: 0 };
 
 export interface AntiEntropyRepairParts {
@@ -79,6 +96,7 @@ export interface AntiEntropyRepairParts {
 
 export class AntiEntropyRepair {
   readonly #parts: AntiEntropyRepairParts;
+  readonly #oneLargeFile = new Semaphore(1);
 
   constructor(parts: AntiEntropyRepairParts) {
     this.#parts = parts;
@@ -144,16 +162,53 @@ export class AntiEntropyRepair {
    * Fetches a chunk that the peer holds, if the head of its file names it.
    * @throws QdfsError if it cannot be repaired now
    */
-  async chunk({ chunk, owner, checksum }: ChunkDifference): Promise<RepairOutcome> {
-    const { store, chunkRepair } = this.#parts;
-    const row = store.rowsOfChunk(chunk).find((one) => one.owner === owner);
+  async chunk({ chunk, owner, checksum }: ChunkDifference, comparison: Comparison): Promise<RepairOutcome> {
+    const row = this.#rowOf(chunk, owner);
     if (row !== undefined) {
       if (row.checksum === checksum) return NOTHING;
       return { kind: "damaged", what: `two replicas hold chunk ${chunk} of ${owner} with different checksums`, sizeBytes: 0 };
     }
-    const named = namedIn(await this.#parts.coordinator.settledHead(owner, "settle", CONTROL_CALL_MS))(chunk);
-    if (named === undefined) return NOTHING;
-    const taken = await chunkRepair.take({ ...named, owner });
+    const { largeFiles } = comparison;
+    if (!largeFiles.has(owner)) {
+      const head = await this.#parts.coordinator.settledHead(owner, "settle", CONTROL_CALL_MS);
+      if (!hasManyChunks(head)) {
+        const named = namedIn(head)(chunk);
+        return named === undefined ? NOTHING : await this.#take({ ...named, owner });
+      }
+      const takeAll = (): Promise<QdfsError | undefined> => this.#takeAll(owner, head, comparison);
+      if (!largeFiles.has(owner)) largeFiles.set(owner, this.#oneLargeFile.run(takeAll));
+    }
+    const failure = await largeFiles.get(owner);
+    if (failure !== undefined && this.#rowOf(chunk, owner) === undefined) throw failure;
+    return NOTHING;
+  }
+
+  #rowOf(chunk: ChunkId, owner: Path): ChunkRow | undefined {
+    return this.#parts.store.rowsOfChunk(chunk).find((one) => one.owner === owner);
+  }
+
+  /** Fetches all chunks of the head that are missing here. Returns the last failure, if there was one. */
+  async #takeAll(owner: Path, head: Head, { worker, fetched }: Comparison): Promise<QdfsError | undefined> {
+    const { maps } = this.#parts;
+    const { chunks } = holdingsOf(maps.map, maps.self, owner, head);
+    let failure: QdfsError | undefined;
+    await forEachConcurrently(chunks, CHUNKS_IN_FLIGHT, async ({ chunk, sizeBytes, checksum }) => {
+      await worker.yieldIfDue();
+      // A large file takes a while, so the role comes from the current map.
+      if (worker.isStopped || failure?.code === "STORAGE_FULL" || roleForChunk(maps.map, maps.self, chunk) !== "serving") return;
+      try {
+        if (this.#rowOf(chunk, owner) === undefined) await fetched(await this.#take({ chunk, owner, sizeBytes, checksum }));
+      } catch (error) {
+        if (!(error instanceof QdfsError)) throw error;
+        failure = error;
+      }
+    });
+    return failure;
+  }
+
+  async #take(wanted: ChunkRow): Promise<RepairOutcome> {
+    const { chunk, owner } = wanted;
+    const taken = await this.#parts.chunkRepair.take(wanted);
     if (taken === "held") return NOTHING;
     if (taken === "rebuilding") throw new QdfsError("QUORUM_UNAVAILABLE", `a shard of chunk ${chunk} has to be rebuilt first`);
     if (taken === "unavailable" || taken === "lost")

@@ -9,7 +9,7 @@
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { budgeted } from "../../core/base/memory/memory-budget.ts";
@@ -17,15 +17,13 @@ import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cor
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { BulkClient, Runtime } from "../../core/ports.ts";
-import { ownedIn, roleForChunk } from "../../core/register/holdings.ts";
+import { roleForChunk } from "../../core/register/holdings.ts";
 import type { ChunkAt } from "../../core/wire/messages.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";
-import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
@@ -34,6 +32,7 @@ import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import { ChunkSources } from "./chunk-sources.ts";
+import { UnfetchedChunks } from "./unfetched-chunks.ts";
 
 /** The number of chunks that a DataNode repairs at a time. It is low, so that repairs leave room for clients. */
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
@@ -67,6 +66,7 @@ export class ChunkRepair {
   /** The fetches in progress. A repeated request waits for the running fetch, and starts its own only if that finds no copy. */
   readonly #taking = new Map<ChunkId, Promise<Taken>>();
   readonly #sources: ChunkSources;
+  readonly #unfetched: UnfetchedChunks;
   readonly #memory = new Semaphore(budgeted("receivedChunks", FETCHED_BYTES_MAX));
   readonly #writes = new Semaphore(WRITTEN_BYTES_MAX);
 
@@ -79,6 +79,7 @@ export class ChunkRepair {
       run: (chunk, tries) => this.#replace(chunk, tries),
       inFlight: CHUNK_REPAIRS_IN_FLIGHT,
     });
+    this.#unfetched = new UnfetchedChunks(parts, this.#queue.worker);
     parts.chunks.bad.onNeeded((chunk) => {
       if (!this.#queue.has(chunk)) this.#queue.add(chunk);
     });
@@ -117,41 +118,18 @@ export class ChunkRepair {
         await repairSpace.use(addedBytes, kind, () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
         return true;
       }
-      if (tries === 0 || (await this.#isNamed(row))) {
-        await this.#reportUnfetched(row, bytes === "lost");
+      if (await this.#unfetched.report({ row, isLost: bytes === "lost", isRetry: tries > 0 })) {
         this.#queue.worker.recordFailure(`no peer could provide an intact copy of chunk ${chunk}`);
         return false;
       }
       // No head names the chunk, so its loss raises no alarm. But the stripe keeper leaves a bad stripe alone, and its shards or
       // another replica's copy may come back. So a stripe is tried again until it is repaired or collected as garbage.
-      chunks.bad.giveUp(chunk);
       return store.stripeOf(chunk) === undefined;
     } catch (error) {
       this.#queue.worker.recordOrThrow(error);
       runtime.log.warn("a chunk could not be repaired yet", { chunk, why: messageOf(error) });
       return false;
     }
-  }
-
-  /**
-   * A copy that has never arrived is an alarm only if no replica has it, and its file certainly still needs it. The head on this
-   * node cannot show that, because the others may have deleted the chunk after a write that this node has missed.
-   */
-  async #reportUnfetched(row: ChunkRow, isLost: boolean): Promise<void> {
-    const { chunks, coordinator, copyFaults } = this.#parts;
-    const { chunk, owner } = row;
-    const needsProof = isLost && !chunks.bad.isDamaged(chunk);
-    const head = needsProof ? await coordinator.settledHead(owner, "settle").catch(ignoreFailure) : undefined;
-    if (chunks.bad.neededRow(chunk) === undefined) return;
-    const fault = { ...faultOf(row), why: "no peer could provide an intact copy" };
-    if (chunks.bad.isDamaged(chunk) || (head !== undefined && ownedIn(owner, head)(chunk))) copyFaults.damaged(fault);
-    else copyFaults.missed(fault);
-  }
-
-  /** Whether the head of the owning file still names the chunk. Also true if the head cannot be read. */
-  async #isNamed({ chunk, owner }: ChunkRow): Promise<boolean> {
-    const head = await anyHead(this.#parts, owner);
-    return head === undefined || ownedIn(owner, head)(chunk);
   }
 
   /**

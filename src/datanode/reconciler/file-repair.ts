@@ -59,7 +59,7 @@ export class FileRepair {
   async checkAfterFetch(path: Path): Promise<void> {
     const { replica, store } = this.#parts;
     const newest = replica.isWriting(path) ? undefined : store.rowsOf(path).find(({ held }) => held !== undefined);
-    const head = newest && readableHead(newest.head);
+    const head = newest && (await this.#decode(newest.head));
     if (head === undefined || !(await this.holdsAll(head, path, newest?.held ?? []))) this.suspect(path);
   }
 
@@ -169,9 +169,17 @@ export class FileRepair {
     const { maps, peers, replica } = this.#parts;
     const configuration = this.#configurationOf(path);
     if (configuration === undefined) return undefined;
-    if (roleIn(configuration, maps.self) === "serving") return readableHead(replica.accepted(path).head);
+    if (roleIn(configuration, maps.self) === "serving") return await this.#decode(replica.accepted(path).head);
     const others = await otherCopies(peers, path, configuration, Want.HEAD);
     if (others.length === 0) throw new QdfsError("QUORUM_UNAVAILABLE", `no replica of ${path} answers`);
-    return others.map(({ head }) => readableHead(head)).find((head) => head !== undefined);
+    for (const other of others) {
+      const head = await this.#decode(other.head);
+      if (head !== undefined) return head;
+    }
+    return undefined;
+  }
+
+  #decode(head: Uint8Array): Promise<Head | undefined> {
+    return this.#queue.worker.slice.run(() => readableHead(head));
   }
 }

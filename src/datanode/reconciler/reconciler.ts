@@ -14,13 +14,16 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import { headAlone, isInline } from "../../core/register/head.ts";
 import { holdingsOf } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { headCodec, readableHead } from "../../core/wire/codec.ts";
+import { operationsNamed } from "../../core/wire/head-summary.ts";
 import type { Complete, Completed } from "../../core/wire/messages.ts";
 import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../core/wire/messages.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { ContentSource } from "../coordinator/content-source.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
@@ -31,6 +34,7 @@ import type { ChunkRepair } from "./chunk-repair.ts";
 import { mostCommonHead, type OtherCopy } from "./other-copies.ts";
 
 export interface ReconcilerParts {
+  readonly runtime: Runtime;
   readonly repairSpace: RepairSpace;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
@@ -52,6 +56,8 @@ export interface RestoredContent {
 
 export class Reconciler {
   readonly #parts: ReconcilerParts;
+  /** Many files are fetched at once, and each may have a large head. */
+  readonly #slice: TimeSlice;
   /** The number of files that were fetched since the process started. */
   takenCount = 0;
   /** Set while this node may not serve before it has caught up (P35). Waiting for disk space would be an outage then. */
@@ -59,6 +65,7 @@ export class Reconciler {
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts;
+    this.#slice = new TimeSlice(parts.runtime);
   }
 
   /**
@@ -91,7 +98,7 @@ export class Reconciler {
     const { number } = maps.configurationOf(path);
     const { held } = await peers.call(peer, number, { read: { path, want: Want.CONTENT, version: 0 } }, CONTROL_CALL_MS);
     if (!held || held.head.length === 0) return;
-    const head = headCodec.decode(held.head);
+    const head = await this.#slice.run(() => headCodec.decode(held.head));
     const inline = isInline(head.current);
     const intact = !inline || (held.contentHeld && checksumOf(held.content) === head.current.checksum);
     await this.#takeChunks(path, head); // chunks first: once the head is here, nothing shows that its chunks are missing
@@ -124,7 +131,7 @@ export class Reconciler {
    */
   async learnSettled(path: Path, number: number, settled: Settled): Promise<number> {
     if (!this.#isNew(path, settled) || this.#isErased(path, settled.ballot)) return 0;
-    const { current } = headCodec.decode(settled.head);
+    const { current } = await this.#slice.run(() => headCodec.decode(settled.head));
     const content = isInline(current) ? await this.#parts.coordinator.inlineBytes(path, current) : null;
     await this.#learn(path, number, settled.ballot, settled.head, content);
     return content?.length ?? 0;
@@ -177,7 +184,7 @@ export class Reconciler {
 
   /** Stores a chosen value on this replica. `number` is the number of the configuration in which the value was requested. */
   async #learn(path: Path, number: number, ballot: Ballot, head: Uint8Array, content: Uint8Array | null): Promise<void> {
-    const { random } = headCodec.decode(head).current.operation;
+    const [random = ""] = operationsNamed(head, 1);
     const value = { path, ballot: ballotIn(ballot), head, operationId: random, content };
     const { repairSpace, replica } = this.#parts;
     const addedBytes = this.mayUseHeadroom ? 0 : (content?.length ?? 0);
@@ -188,7 +195,7 @@ export class Reconciler {
   async #takeChunks(path: Path, { current }: Head): Promise<void> {
     const { chunkRepair, maps } = this.#parts;
     for (const { role, ...chunk } of holdingsOf(maps.map, maps.self, path, headAlone(current)).chunks)
-      if (role !== "none") await chunkRepair.want({ ...chunk, owner: path });
+      if (role !== "none") await this.#slice.run(() => chunkRepair.want({ ...chunk, owner: path }));
   }
 
   // ------------------------------------------------------------------------------------------------------ contents
@@ -199,7 +206,8 @@ export class Reconciler {
    */
   async *contents(path: Path, configuration: Configuration, brings: "all" | "damaged" = "all"): AsyncGenerator<RestoredContent> {
     const { maps, peers } = this.#parts;
-    const { contents } = holdingsOf(maps.map, maps.self, path, this.#acceptedHead(path));
+    const { head } = this.#parts.replica.accepted(path);
+    const { contents } = await this.#slice.run(() => holdingsOf(maps.map, maps.self, path, decodeHeld(head)));
     for (const version of contents) {
       const { random } = version.operation;
       // Send a request to the local replica, so that the answer comes after any write of the file that is waiting for the disk.
@@ -235,14 +243,9 @@ export class Reconciler {
     }
   }
 
-  #acceptedHead(path: Path): Head {
-    return decodeHeld(this.#parts.replica.accepted(path).head);
-  }
-
   /** Whether the accepted head names the version. False if the file was erased. */
   #isNamed(path: Path, { operation }: Version): boolean {
-    if (isAbsent(this.#parts.replica.accepted(path).ballot)) return false;
-    const { current, history } = this.#acceptedHead(path);
-    return [current, ...history].some((version) => version.operation.random === operation.random);
+    const { ballot, head } = this.#parts.replica.accepted(path);
+    return !isAbsent(ballot) && operationsNamed(head).includes(operation.random);
   }
 }

@@ -23,7 +23,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
 import { roleIn, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { type Configuration, type Version, Want } from "../../core/wire/messages.ts";
+import { type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -216,9 +216,11 @@ export function validateContent(content: Uint8Array | null | undefined, version:
   return checksumOf(content) === version.checksum ? undefined : BAD_BYTES;
 }
 
-/** What is wrong with a row's head, without comparing it. Undefined if nothing is. */
-export function validateHead({ head, operationId }: Pick<StoredRow, "head" | "operationId">): string | undefined {
-  const found = readableHead(head);
+/** What is wrong with a row's head, without comparing it. Undefined if nothing is. `found` is the decoded head. */
+export function validateHead(
+  { head, operationId }: Pick<StoredRow, "head" | "operationId">,
+  found: Head | undefined = readableHead(head),
+): string | undefined {
   if (found === undefined) return "it cannot be decoded";
   return found.current.operation.random === operationId ? undefined : "it is the head of another version";
 }

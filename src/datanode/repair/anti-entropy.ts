@@ -47,7 +47,7 @@ import type { Workers } from "../../core/workers/workers.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
-import type { AntiEntropyRepair, RepairOutcome } from "../reconciler/anti-entropy-repair.ts";
+import type { AntiEntropyRepair, Comparison, RepairOutcome } from "../reconciler/anti-entropy-repair.ts";
 import { Findings } from "./anti-entropy-findings.ts";
 import type { MissedChunks } from "./missed-chunks.ts";
 import type { Range, RangeDigests } from "./range-digests.ts";
@@ -180,6 +180,7 @@ export class AntiEntropy {
   /** Compares from `position` on, and advances it. True if it has reached the end. @throws QdfsError if it is interrupted */
   async #compare(peer: NodeNumber, position: Position, isQuick: boolean): Promise<boolean> {
     const rate = isQuick ? this.#quick : this.#slow;
+    const comparison = this.#newComparison(peer);
     while (!this.worker.isStopped) {
       if (!isQuick) await this.#compareUrgent();
       if (!isQuick && this.#mayRest()) return false;
@@ -187,7 +188,7 @@ export class AntiEntropy {
       const { ranges, end } = await this.#ask(peer, { ...position, through }, COMPARE_PAGE);
       for (const range of ranges) {
         const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
-        if (found.length > 0) await this.#repairAll(peer, found);
+        if (found.length > 0) await this.#repairAll(peer, found, comparison);
         if (this.worker.isStopped) return false;
         this.findings.compared += range.count;
         position.after = range.through;
@@ -240,7 +241,7 @@ export class AntiEntropy {
       found.push(...(await this.#differencesInParts(peer, within, 1)).map((one) => ({ ...one, failures })));
     }
     for (const [name] of due) this.#failed.delete(name);
-    if (found.length > 0) await this.#repairAll(peer, found);
+    if (found.length > 0) await this.#repairAll(peer, found, this.#newComparison(peer));
   }
 
   /** Ends the alarms of the items about which this node and the peer agree now. */
@@ -331,16 +332,23 @@ export class AntiEntropy {
     return { range, within, followed: (range.sequence ?? 0) <= cursor, failures: 0 };
   }
 
-  async #repairAll(peer: NodeNumber, found: readonly Difference[]): Promise<void> {
+  #newComparison(peer: NodeNumber): Comparison {
+    const fetched = (outcome: RepairOutcome): Promise<void> => {
+      this.findings.found(outcome, peer);
+      return this.#bytes.spend(outcome.sizeBytes);
+    };
+    return { worker: this.worker, largeFiles: new Map(), fetched };
+  }
+
+  async #repairAll(peer: NodeNumber, found: readonly Difference[], comparison: Comparison): Promise<void> {
     await this.worker.pause(COMPARE_AGAIN_MS);
     await forEachConcurrently(found, COMPARE_REPAIRS_IN_FLIGHT, async (one) => {
       if (this.worker.isStopped) return;
       try {
-        const repaired = await this.#repairOne(peer, one);
-        this.findings.found(repaired, peer);
+        const repaired = await this.worker.slice.run(() => this.#repairOne(peer, one, comparison));
         if (repaired.kind === "damaged" && this.#damaged.size < RECHECKED_MAX)
           this.#damaged.set(repaired.what, { peer, within: one.within });
-        await this.#bytes.spend(repaired.sizeBytes);
+        await comparison.fetched(repaired);
       } catch (error) {
         this.worker.recordOrThrow(error);
         this.findings.failed(one.range.through, messageOf(error));
@@ -350,10 +358,10 @@ export class AntiEntropy {
     });
   }
 
-  #repairOne(peer: NodeNumber, { range, within, followed }: Difference): Promise<RepairOutcome> {
+  #repairOne(peer: NodeNumber, { range, within, followed }: Difference, comparison: Comparison): Promise<RepairOutcome> {
     const { repair } = this.#parts;
     const { through, ballot, chosen = false, owner = "", checksum = "" } = range;
-    if (within.chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });
+    if (within.chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum }, comparison);
     return repair.file({ path: through, peer, ballot: ballotIn(ballot ?? ABSENT), chosen, followed });
   }
 }

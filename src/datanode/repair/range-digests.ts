@@ -17,6 +17,7 @@ import { staleError } from "../../core/cluster/map/stale.ts";
 import type { ChunkRow, HeldFile, NodeStore } from "../../core/datanode-ports.ts";
 import { BATCH_BYTES_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { PAGE_BYTES } from "../../core/store-page.ts";
 import type { Compare, Compared, HeldRange } from "../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
@@ -43,7 +44,8 @@ export interface Range {
 interface Held {
   readonly name: string;
   readonly digest: bigint;
-  readonly what: HeldFile | ChunkRow;
+  /** A file is kept without its head, which may be large. */
+  readonly what: Pick<HeldFile, "ballot" | "chosen" | "sequence"> | ChunkRow;
 }
 
 /** Consecutive names of a range, and which of them are shared. `end`: no more names follow. */
@@ -154,10 +156,10 @@ export class RangeDigests {
     if (range.chunks) return replica.readBetweenCommits(() => this.#chunks(peer, range, most));
     const held: Held[] = [];
     let names: { readonly within: readonly Path[]; readonly end: boolean } | undefined;
-    for (let at = 0; names === undefined || at < names.within.length; at += COMPARE_BATCH) {
+    for (let at = 0; names === undefined || at < names.within.length; ) {
       names = await replica.readBetweenCommits(() => {
         const { within, end } = names ?? this.#names(range, most);
-        held.push(...this.#files(peer, within.slice(at, at + COMPARE_BATCH)));
+        at += this.#addFiles(peer, within.slice(at, at + COMPARE_BATCH), held);
         return { within, end };
       });
     }
@@ -169,12 +171,19 @@ export class RangeDigests {
     return upTo(this.#parts.store.pathsAfter(after, most), through, (path) => path);
   }
 
-  #files(peer: NodeNumber, paths: readonly Path[]): readonly Held[] {
+  /** Adds the shared files to `held`, until it has read a page of heads. Returns how many of the paths it has examined. */
+  #addFiles(peer: NodeNumber, paths: readonly Path[], held: Held[]): number {
     const { store, maps } = this.#parts;
-    return paths.flatMap((path) => {
+    let readBytes = 0;
+    for (const [at, path] of paths.entries()) {
+      if (readBytes >= PAGE_BYTES) return at;
       const file = this.#shares(partitionOf(maps.map, path), peer) ? readable(() => store.held(path)) : undefined;
-      return file === undefined ? [] : [{ name: path, digest: fileDigest(file), what: file }];
-    });
+      if (file === undefined) continue;
+      const { ballot, chosen, sequence, head } = file;
+      held.push({ name: path, digest: fileDigest(file), what: { ballot, chosen, sequence } });
+      readBytes += head.length;
+    }
+    return paths.length;
   }
 
   #chunks(peer: NodeNumber, { after, through }: Range, most: number): Slice {
@@ -203,7 +212,7 @@ const NAMES_PER_SHARED = 8;
 /** An upper bound for the size of an encoded range without its names. */
 const RANGE_OVERHEAD_BYTES = 128;
 
-function single(what: HeldFile | ChunkRow): Omit<HeldRange, "through" | "count" | "digest"> {
+function single(what: Held["what"]): Omit<HeldRange, "through" | "count" | "digest"> {
   if ("chunk" in what) return { owner: what.owner, checksum: what.checksum };
   return { ballot: what.ballot, chosen: what.chosen, sequence: what.sequence };
 }

@@ -15,7 +15,7 @@
  * disk sleep.
  */
 
-import { messageOf } from "../../core/base/errors.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -25,8 +25,8 @@ import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
 import { confirmsOf, versionsOf } from "../../core/register/holdings.ts";
-import { headCodec, readableHead } from "../../core/wire/codec.ts";
-import type { Confirm } from "../../core/wire/messages.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Confirm, Head } from "../../core/wire/messages.ts";
 import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
@@ -53,7 +53,7 @@ const SCRUB_IDLE_RATE_BYTES = 128 * MIB;
 /** Largest share of the time for a scrub while clients are active, and its rate otherwise if requested by hand. */
 const SCRUB_BUSY_SHARE = 0.05;
 const SCRUB_FORCED_RATE_BYTES = 256 * MIB;
-/** Database rows read at a time. This blocks the event loop for well under 10 ms. */
+/** The most database rows that are read at a time. */
 const SCRUB_ROWS = 32;
 /** Bytes of chunk files read before the next pause, approximately. */
 const SCRUB_STEP_BYTES = 4 * MIB;
@@ -312,20 +312,19 @@ export class Scrub {
     for (const row of rows) {
       state.afterRow = row.sequence;
       state.bytes += row.head.length + (row.content?.length ?? 0);
-      if (ours(row.path) && !(await this.#isWhole(row, state))) this.#parts.fileRepair.suspect(row.path);
-    }
-    for (const { path, head, held } of rows) {
-      if (held === undefined || !ours(path)) continue;
-      this.#parts.replica.found(path, head, held);
-      await this.#askStores(path, head);
+      if (!ours(row.path)) continue;
+      const head = await this.#worker.slice.run(() => readableHead(row.head));
+      if (!(await this.#isWhole(row, head, state))) this.#parts.fileRepair.suspect(row.path);
+      if (row.held === undefined) continue;
+      this.#parts.replica.found(row.path, row.head, row.held);
+      if (head !== undefined) await this.#askStores(row.path, head); // a damaged head is being repaired
     }
     return rows.length === 0;
   }
 
-  async #isWhole(row: StoredRow, state: ScrubState): Promise<boolean> {
+  async #isWhole(row: StoredRow, head: Head | undefined, state: ScrubState): Promise<boolean> {
     if (row.held !== undefined) state.files += 1;
-    if (validateHead(row) !== undefined) return false;
-    const head = headCodec.decode(row.head);
+    if (head === undefined || validateHead(row, head) !== undefined) return false;
     if (isInline(head.current)) {
       state.contents += 1;
       if (validateContent(row.content, head.current) !== undefined) return false;
@@ -334,24 +333,28 @@ export class Scrub {
   }
 
   /** Asks the nodes that store a file's chunks but are not replicas of the file. They do not know which chunks they lack. */
-  async #askStores(path: Path, bytes: Uint8Array): Promise<void> {
+  async #askStores(path: Path, head: Head): Promise<void> {
     const { map } = this.#parts.maps;
     const replicas = replicasOf(configurationOf(map, partitionOf(map, path)));
     if (map.nodes.length <= replicas.length) return;
-    for (const version of storedVersions(bytes)) {
-      for (const { node, confirm } of confirmsOf(map, path, version))
-        if (!replicas.includes(node)) await this.#askStore(node, confirm);
+    const skipped = new Set(replicas);
+    for (const version of versionsOf(head)) {
+      for (const { node, confirm } of await this.#worker.slice.run(() => confirmsOf(map, path, version)))
+        if (!this.#worker.isStopped && !skipped.has(node) && !(await this.#askStore(node, confirm))) skipped.add(node);
     }
   }
 
-  async #askStore(node: NodeNumber, confirm: Confirm): Promise<void> {
+  /** Returns false if further questions about the file are useless: the node checks all of it now, or does not answer. */
+  async #askStore(node: NodeNumber, confirm: Confirm): Promise<boolean> {
     const { peers } = this.#parts;
     try {
       const { confirmed } = await peers.call(node, 0, { confirm }, CONTROL_CALL_MS);
-      const suspect = { path: confirm.path };
-      if (confirmed && confirmed.missing.length > 0) await peers.call(node, 0, { suspect }, CONTROL_CALL_MS);
+      if (!confirmed || confirmed.missing.length === 0) return true;
+      await peers.call(node, 0, { suspect: { path: confirm.path } }, CONTROL_CALL_MS);
+      return false;
     } catch (error) {
       this.#worker.recordOrThrow(error); // the next pass asks it again
+      return codeOf(error) === "CONFIGURATION_STALE"; // that concerns only some partitions
     }
   }
 
@@ -392,9 +395,4 @@ export class Scrub {
     }
     return rows.length === 0;
   }
-}
-
-function storedVersions(bytes: Uint8Array) {
-  const head = readableHead(bytes);
-  return head === undefined ? [] : versionsOf(head); // a damaged head is being repaired
 }

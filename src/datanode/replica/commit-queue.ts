@@ -13,6 +13,8 @@ import { type Entry, writtenBy } from "./commit-batch.ts";
 const REPLICA_QUEUE_MAX = 65_536;
 /** The maximum size of the heads and inline bytes that wait for a commit, so that a stalled disk cannot exhaust the memory. */
 export const REPLICA_QUEUE_BYTES_MAX = 128 * MIB;
+/** A batch ends with the entry that takes it to this size, because its transaction blocks the event loop. */
+export const COMMIT_BYTES = 16 * MIB;
 
 export class CommitQueue {
   readonly #entries: Entry[] = [];
@@ -41,8 +43,14 @@ export class CommitQueue {
 
   /** Takes the entries of the next batch. */
   take(): Entry[] {
-    const taken = this.#entries.splice(0, COMMIT_REQUESTS_MAX);
-    for (const entry of taken) this.#bytes -= bytesOf(entry);
+    let [count, sizeBytes] = [0, 0];
+    for (const entry of this.#entries) {
+      if (count === COMMIT_REQUESTS_MAX || sizeBytes >= COMMIT_BYTES) break;
+      count += 1;
+      sizeBytes += bytesOf(entry);
+    }
+    const taken = this.#entries.splice(0, count);
+    this.#bytes -= sizeBytes;
     assert(this.#bytes >= 0, "no more bytes leave the commit queue than have entered it");
     this.#written.clear();
     for (const entry of this.#entries) this.#noteWritten(entry);
@@ -55,7 +63,8 @@ export class CommitQueue {
   }
 }
 
-/** The memory that an entry takes. Only accepts count, because all other entries are small. */
+/** The memory that an entry takes. Only heads and inline bytes count, because everything else is small. */
 function bytesOf(entry: Entry): number {
+  if (entry.kind === "learn" || entry.kind === "fill") return entry.request.head.length + (entry.request.content?.length ?? 0);
   return entry.kind === "accept" ? storedBytes(entry.request) : 0;
 }
