@@ -4,7 +4,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
-import { ChunkConfirmer } from "../../src/datanode/coordinator/chunk-confirmer.ts";
+import { ChunkConfirmer, PORTION_CHUNKS, PORTIONS_IN_FLIGHT } from "../../src/datanode/coordinator/chunk-confirmer.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -42,4 +42,26 @@ test("a DataNode that is asked to fetch a chunk counts for the write quorum only
   expect(await codeIf({ missing: [], lost: [] })).toBeUndefined();
   expect(await codeIf({ missing: [0], lost: [] })).toBe("CHUNKS_MISSING");
   expect(await codeIf({ missing: [], lost: [0] })).toBe("CHUNKS_MISSING");
+});
+
+test("a large version is confirmed in portions, to its last chunk, without waiting for a silent DataNode", async () => {
+  const count = PORTION_CHUNKS * PORTIONS_IN_FLIGHT + 1;
+  const extent = { upload: "00000000000000ff", first: 0, chunkSizeBytes: 2, checksums: new Uint8Array(8 * count), sizeBytes: 0 };
+  const runtime = new FakeRuntime();
+  const asked: number[][] = [];
+  const codeWithout = (lacking: number) => {
+    const call = async (node, _, { confirm }, timeoutMs) => {
+      if (node === 1) asked.push(confirm.indexes);
+      if (node !== 3) return { confirmed: { missing: confirm.indexes.filter((index) => index === lacking) } };
+      await sleep(runtime.timers, timeoutMs);
+      throw new QdfsError("NODE_SILENT", "no answer");
+    };
+    const confirmer = new ChunkConfirmer({ map: testMap() }, { call }, runtime);
+    return codeFrom(runtime.until(confirmer.confirm("/a", { extents: [extent], sizeBytes: 2 * count - 1 }, undefined), 120_000));
+  };
+  const beganMs = runtime.clock.monotonicMs();
+  expect(await codeWithout(-1)).toBeUndefined();
+  expect(runtime.clock.monotonicMs() - beganMs).toBeLessThan(QUORUM_TIMEOUT_MS);
+  expect([new Set(asked.flat()).size, Math.max(...asked.map(({ length }) => length))]).toEqual([count, PORTION_CHUNKS]);
+  expect(await codeWithout(count - 1)).toBe("CHUNKS_MISSING");
 });

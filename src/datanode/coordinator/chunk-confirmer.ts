@@ -4,17 +4,26 @@
  * this file an owner, too. A chunk is confirmed in the configuration of its own partition (P16). If fewer than W stores hold a
  * chunk, those that lack it are asked to fetch it from the others. They may have been slow, or have just joined.
  */
+
+import { sumBy } from "../../core/base/arithmetic.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf } from "../../core/cluster/map/map.ts";
 import { isStaleMapError } from "../../core/cluster/map/stale.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { fullCode, Tally, writeNeed } from "../../core/register/quorum.ts";
-import { chunkId, chunksOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
+import { chunkCountOf, chunkId, chunksOf, extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Configuration, Confirm } from "../../core/wire/messages.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+
+/** A large version is confirmed in portions, so that neither its requests nor their commits block a DataNode for long. */
+export const PORTION_CHUNKS = 512;
+export const PORTIONS_IN_FLIGHT = 4;
 
 /** One chunk of the new version, with the DataNodes that have confirmed that they hold it. */
 interface Wanted extends NamedChunk {
@@ -28,8 +37,10 @@ interface Wanted extends NamedChunk {
 export class ChunkConfirmer {
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
+  readonly #slice: TimeSlice;
 
-  constructor(maps: AdoptedMap, peers: Peers) {
+  constructor(maps: AdoptedMap, peers: Peers, runtime: Runtime) {
+    this.#slice = new TimeSlice(runtime);
     this.#maps = maps;
     this.#peers = peers;
   }
@@ -39,7 +50,16 @@ export class ChunkConfirmer {
    * such as the source of a copy, or undefined if the file already owns them.
    * @throws QdfsError CHUNKS_MISSING with the counts of the chunk that has too few copies; STORAGE_FULL
    */
-  async confirm(path: Path, version: VersionExtents, from: Path | undefined): Promise<void> {
+  confirm(path: Path, version: VersionExtents, from: Path | undefined): Promise<void> {
+    // A new owner takes a commit, for which a hung disk would make every copy wait long.
+    if (chunkCountOf(version) <= PORTION_CHUNKS) return this.#confirm(path, version, from, from !== undefined);
+    return forEachConcurrently(portionsOf(version), PORTIONS_IN_FLIGHT, (portion) =>
+      this.#slice.run(() => this.#confirm(path, portion, from, true)),
+    );
+  }
+
+  /** With `endsAtQuorum`, it does not wait for the DataNodes whose answers are not needed. */
+  async #confirm(path: Path, version: VersionExtents, from: Path | undefined, endsAtQuorum: boolean): Promise<void> {
     const { map } = this.#maps;
     const wanted = new Map<string, Wanted>();
     for (const named of chunksOf(version)) {
@@ -53,8 +73,7 @@ export class ChunkConfirmer {
     const asking = confirmsOf(map, path, version).map(async ({ node, confirm }) => {
       await this.#ask(node, { ...confirm, from }, wanted);
       while (open.at(-1)?.tally.vote() === "won") open.pop();
-      // A new owner takes a commit, for which a hung disk would make every copy wait long.
-      if (from !== undefined && open.length === 0) enough.resolve();
+      if (endsAtQuorum && open.length === 0) enough.resolve();
     });
     await Promise.race([Promise.all(asking), enough.promise]);
     const short = [...wanted.values()].filter(({ tally }) => tally.vote() !== "won");
@@ -100,4 +119,14 @@ export class ChunkConfirmer {
     if (!(error instanceof QdfsError)) throw error;
     if (isStaleMapError(error)) void this.#maps.seekNewer();
   }
+}
+
+function* portionsOf(version: VersionExtents): Generator<VersionExtents, undefined> {
+  const chunks: NamedChunk[] = [];
+  const take = (): VersionExtents => {
+    const taken = chunks.splice(0);
+    return { extents: extentsOf(taken, 0), sizeBytes: sumBy(taken, ({ sizeBytes }) => sizeBytes) };
+  };
+  for (const chunk of chunksOf(version)) if (chunks.push(chunk) === PORTION_CHUNKS) yield take();
+  if (chunks.length > 0) yield take();
 }

@@ -64,7 +64,7 @@ export class Coordinator {
       clusterTime,
       queues: this.#queues,
       rounds: this.#rounds,
-      chunks: new ChunkConfirmer(maps, peers),
+      chunks: new ChunkConfirmer(maps, peers, runtime),
       buckets: this.buckets,
       archive: this.archive,
       dropped: (path, dropped) => this.#onDropped(path, dropped),

@@ -144,7 +144,8 @@ export class LogFollower {
       return "now";
     }
     this.#catalogue.take(this.#number, changes);
-    if (this.#hurried()) this.#catalogue.commit();
+    // A long log is listed page by page, because one transaction for all that can be pending would block this server for seconds.
+    if (this.#hurried() || changes.through < changes.current) this.#catalogue.commit();
     this.#inTouch = true;
     this.#untaken = "";
     const isIdle = changes.current === after && this.#answeredMs - askedMs >= FOLLOW_PAUSE_MS;

@@ -79,6 +79,7 @@ export class Cluster {
     };
     const replica = {
       readBetweenCommits: async (read) => read(),
+      watchChunks: () => {},
       write: async (writes, committed) => {
         await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], ...(writes.call ? writes() : writes) });
         committed?.();
