@@ -173,6 +173,10 @@ export interface ClusterStatus {
     readonly filesLeft?: number;
     /** The time until the end at the recent speed. 0 if it is not known. */
     readonly remainingMs?: number;
+    /** The size of the copies that were read and found intact, so that others can be given up. */
+    readonly verifiedBytes?: number;
+    /** The files and chunks that keep the change from ending, because no replica has an intact copy. */
+    readonly lost?: number;
   } | null;
   /** Partitions that are moving, and for how long nothing has been copied for them. */
   readonly joint: readonly { readonly partition: number; readonly number: number; readonly forMs: number }[];

@@ -353,7 +353,7 @@ export function slowStore(store: MapStore, wait: () => Promise<void>): MapStore 
 
 /** Every partition is copied as soon as that is asked for. */
 function carriedAt(of: Moving): Carried {
-  return { of, done: true, files: 1, chunks: 0, sizeBytes: 10, waitsFor: "" };
+  return { of, done: true, files: 1, chunks: 0, sizeBytes: 10, waitsFor: "", verifies: true };
 }
 
 /** Another object for the same store. The old process keeps the old object, which is then made to ignore writes. */

@@ -199,7 +199,8 @@ export function formatRebalance(rebalance: Rebalance): readonly string[] {
     `${formatCount(moving)} of ${formatMany(moving + waiting + moved, "partition")} in progress`,
     `${formatCount(moved)} done`,
   ];
-  const carried = `${formatFiles(files)}, ${formatMany(chunks, "chunk")} processed, ${formatSize(sizeBytes)} copied`;
+  const verified = rebalance.verifiedBytes ? `, ${formatSize(rebalance.verifiedBytes)} verified` : "";
+  const carried = `${formatFiles(files)}, ${formatMany(chunks, "chunk")} processed, ${formatSize(sizeBytes)} copied${verified}`;
   const outlook = [
     `${Math.floor(100 * copiedShare(rebalance))} % complete`,
     ...(filesLeft > 0 ? [`${formatFiles(filesLeft)} left`] : []),

@@ -628,6 +628,8 @@ export interface Complete {
 export interface Take {
   readonly of: Moving;
   readonly chunks: readonly ChunkAt[];
+  /** also read the chunks that are here already, and repair them if they are damaged (P65) */
+  readonly verify?: boolean;
 }
 
 /** Asks for the receiver's map, and names the sender's. */
@@ -1103,6 +1105,10 @@ export interface Taken {
   /** no replica has an intact copy. All others have answered */
   readonly lost: readonly string[];
   readonly sizeBytes: number;
+  /** `verify` was honoured, which releases before 0.8.0 do not. Then `lost` omits the chunks that no file needs. */
+  readonly verified?: boolean;
+  /** of the chunks that were read and found intact */
+  readonly verifiedBytes?: number;
 }
 
 /** The adopted map. `map` is the full ClusterMap if it is newer than the sender's, else empty. */
@@ -1124,6 +1130,13 @@ export interface Carried {
   readonly waitsFor: string;
   /** files and chunks that are not copied yet; 0 before they have been counted */
   readonly itemsLeft?: number;
+  /** copies count only when they were read and found intact (P65) */
+  readonly verifies?: boolean;
+  readonly verifiedBytes?: number;
+  /** it verifies, and everything that is left has failed at least once */
+  readonly stalled?: boolean;
+  /** files and chunks that hold it up, because no replica has an intact copy */
+  readonly lost?: number;
 }
 
 export interface Rescanned {
@@ -1425,6 +1438,8 @@ export interface StorageReport {
   readonly collecting?: boolean;
   /** of coded_bytes, chunks whose shards a writer has made, and that wait for the check (P58) */
   readonly uncheckedBytes?: number;
+  /** of `unreadable`, how many have k shards on DataNodes that the map does not list as down */
+  readonly unanswered?: number;
 }
 
 /**
@@ -1459,6 +1474,8 @@ export interface StorageStatus {
   readonly ageMs: number;
   /** as in StorageReport */
   readonly uncheckedBytes?: number;
+  /** as in StorageReport */
+  readonly unanswered?: number;
 }
 
 /** A SuperNode of the cluster. Like a DataNode, it is identified by its disk. */
@@ -2623,6 +2640,10 @@ export interface Rebalance {
   readonly filesLeft?: number;
   /** the time until the end at the recent speed; 0: unknown */
   readonly remainingMs?: number;
+  /** of copies that stay, and were read and found intact (P65) */
+  readonly verifiedBytes?: number;
+  /** files and chunks that hold it up, because no replica has an intact copy */
+  readonly lost?: number;
 }
 
 /** Partitions that use the same quorum now. */

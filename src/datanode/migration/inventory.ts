@@ -14,6 +14,7 @@ import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { barrierNeed, reachesIn, scanNeed } from "../../core/register/quorum.ts";
@@ -61,13 +62,15 @@ export async function takeInventory(
   for (const change of changes) {
     const waitsFor = whyWait(change, adopters);
     if (waitsFor !== undefined) results.set(change, { waitsFor });
-    else if (mustCopy(change.from, change.to)) ready.push(change);
+    else if (mustCopy(change.from, change.to) || mustVerify(maps.map, change.configuration)) ready.push(change);
     else results.set(change, { paths: new Set(), chunks: new Map(), forgotten: 0 });
   }
   const scanned = new Map(ready.map((change) => [change, new Found()]));
   for (const node of peers.inOrder([...adopters])) {
+    // A replica that gives up its copies is always scanned, because the others may have lost rows (P65).
+    const leaves = ({ to, configuration }: Change): boolean => !to.nodes.includes(node) && mustVerify(maps.map, configuration);
     const wanted = ready.filter(
-      (change) => change.from.nodes.includes(node) && scanned.get(change)?.enough(change.from) === false,
+      (change) => change.from.nodes.includes(node) && (leaves(change) || scanned.get(change)?.enough(change.from) === false),
     );
     if (wanted.length > 0) await scan(node, wanted, scanned, peers, maps.map);
   }

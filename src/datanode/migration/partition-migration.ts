@@ -18,18 +18,26 @@
  * more. What the scanned replicas have `forgotten` of absent files (P14) is carried over in the same way. It is complete, because
  * whatever was erased in the old configuration was erased at all its replicas.
  *
+ * If the change lowers the number of copies or drains a DataNode, a store counts only when it has read its copy and found it
+ * intact, and content of which no replica has an intact copy keeps the partition from ending (P65).
+ *
  * The SuperNode prefers a replica that joins, which can store the result of its own settles. It copies many files at a time, so
  * that they share messages and commits. A settle does the same work as a strong read, so while clients are active, the copying
  * slows down when settles take twice their shortest time. A replica that has left deletes its data a minute later.
  */
 
+import { checksumOf } from "../../core/base/checksum.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { isRebuild } from "../../core/cluster/map/rebuild.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
-import type { Runtime } from "../../core/ports.ts";
+import type { BulkClient, Runtime } from "../../core/ports.ts";
 import { ballotIn, isAbsent } from "../../core/register/ballot.ts";
 import { reachesIn, writeNeed } from "../../core/register/quorum.ts";
 import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../core/wire/messages.ts";
@@ -53,12 +61,19 @@ const MIGRATION_FILES_IN_FLIGHT = 64;
 const CHUNK_GROUP_WEIGHT = 8;
 /** Nobody waits for a replica that is not needed. If it has this many unanswered requests, it gets no more until it answers. */
 const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
+/** The number of copies that are downloaded at a time from replicas that cannot verify them. */
+const REMOTE_READS_MAX = 4;
 /** Pause before a file or chunk that could not be copied is tried again. */
 const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
 const INVENTORY_AGAIN_MS = 5_000;
+/** On a large store, the next inventory also waits this many times as long as the last one took. */
+const INVENTORY_PAUSE_RATIO = 10;
+/** The longest pause before copies that could not be verified are read again. */
+const VERIFY_RETRY_MS_MAX = 5_000;
 
-type Kind = "rebuild" | "rebalancing";
+const KINDS = ["rebuild", "rebalancing", "verification"] as const;
+type Kind = (typeof KINDS)[number];
 
 /** The progress of copying one partition to its new replicas. */
 interface Job {
@@ -71,8 +86,16 @@ interface Job {
   chunks: number;
   sizeBytes: number;
   waitsFor: string;
-  /** Monotonic time of the last inventory. */
-  inventoryMs: number;
+  /** When the inventory may be taken again (monotonic). */
+  inventoryDueMs: number;
+  /** Whether the copies that stay must be read (P65). The remaining fields are used only then. */
+  readonly verifies: boolean;
+  verifiedBytes: number;
+  /** The files and chunks of which no replica has an intact copy, each with a sentence that says so. */
+  readonly lost: Map<string, string>;
+  /** The number of rounds that have left something unverified, and when the next is due (monotonic). */
+  failedRounds: number;
+  retryAtMs: number;
 }
 
 /** The copying of one file, one group of chunks, or the record of a partition's erased operations. */
@@ -87,6 +110,7 @@ export interface PartitionMigrationParts {
   readonly runtime: Runtime;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
+  readonly bulk: BulkClient;
   readonly coordinator: Coordinator;
   readonly reconciler: Reconciler;
   readonly workers: Workers;
@@ -98,6 +122,7 @@ export class PartitionMigration {
   readonly #runtime: Runtime;
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
+  readonly #bulk: BulkClient;
   readonly #coordinator: Coordinator;
   readonly #reconciler: Reconciler;
   readonly #jobs = new Map<number, Job>();
@@ -107,12 +132,14 @@ export class PartitionMigration {
   readonly #running = new Set<Kind>();
   readonly #throttle: MigrationThrottle;
   readonly #rebuildWindow = new RebuildWindow();
+  readonly #downloads = new Semaphore(REMOTE_READS_MAX);
   readonly #worker: Worker;
 
-  constructor({ runtime, maps, peers, coordinator, reconciler, workers, rebalanceBytesPerSec }: PartitionMigrationParts) {
+  constructor({ runtime, maps, peers, bulk, coordinator, reconciler, workers, rebalanceBytesPerSec }: PartitionMigrationParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#peers = peers;
+    this.#bulk = bulk;
     this.#coordinator = coordinator;
     this.#reconciler = reconciler;
     this.#worker = workers.add({
@@ -141,16 +168,16 @@ export class PartitionMigration {
     for (const change of ordered) {
       const { partition, number } = change.of;
       const known = this.#jobs.get(partition);
-      const job = known?.change.of.number === number ? known : newJob(change);
+      const verifies = mustVerify(this.#maps.map, change.configuration);
+      const job = known?.verifies === verifies && known.change.of.number === number ? known : newJob(change, verifies);
       job.isRebuild = isRebuild(this.#maps.map, change.configuration);
       this.#jobs.set(partition, job);
     }
-    for (const kind of ["rebuild", "rebalancing"] as const)
-      if (!this.#running.has(kind) && this.#open(kind).length > 0) this.#worker.track(this.#run(kind));
+    for (const kind of KINDS) if (!this.#running.has(kind) && this.#open(kind).length > 0) this.#worker.track(this.#run(kind));
     return { carried: [...this.#jobs.values()].map(progressOf) };
   }
 
-  /** Each kind of job has its own loop, so that a rebuild never waits for the pauses of a rebalancing. */
+  /** Each kind of job has its own loop, so that a rebuild never waits for the pauses or the reads of the others. */
   async #run(kind: Kind): Promise<void> {
     this.#running.add(kind);
     while (!this.#worker.isStopped && this.#open(kind).length > 0) await this.#round(kind);
@@ -160,9 +187,15 @@ export class PartitionMigration {
   /** Tries once to copy everything that is left. */
   async #round(kind: Kind): Promise<void> {
     const open = this.#open(kind);
-    const fresh = open.filter((job) => this.#wantsInventory(job));
+    const { clock } = this.#runtime;
+    const due = open.filter(({ retryAtMs }) => retryAtMs <= clock.monotonicMs());
+    const fresh = due.filter((job) => this.#wantsInventory(job));
     if (fresh.length > 0) await this.#takeInventory(fresh);
-    await this.#copyAll(open, kind);
+    await this.#copyAll(due, kind);
+    for (const job of due.filter((one) => one.verifies && itemsLeftOf(one) > 0)) {
+      job.retryAtMs = clock.monotonicMs() + exponentialMs(MIGRATION_RETRY_MS, job.failedRounds, VERIFY_RETRY_MS_MAX);
+      job.failedRounds += 1;
+    }
     if (this.#open(kind).some((job) => open.includes(job))) await this.#worker.pause(MIGRATION_RETRY_MS);
   }
 
@@ -177,21 +210,24 @@ export class PartitionMigration {
    * A chunk that cannot be fetched may have been collected since the scan (P22). Then no store holds it, and a new scan does not
    * show it.
    */
-  #wantsInventory({ left, inventoryMs }: Job): boolean {
+  #wantsInventory({ left, inventoryDueMs }: Job): boolean {
     if (left === undefined) return true;
-    return left.chunks.size > 0 && this.#runtime.clock.monotonicMs() - inventoryMs >= INVENTORY_AGAIN_MS;
+    return left.chunks.size > 0 && this.#runtime.clock.monotonicMs() >= inventoryDueMs;
   }
 
   async #takeInventory(jobs: readonly Job[]): Promise<void> {
+    const { clock } = this.#runtime;
+    const beganMs = clock.monotonicMs();
     const changes = new Map(jobs.map((job) => [job.change, job]));
     for (const [change, found] of await takeInventory([...changes.keys()], this.#maps, this.#peers)) {
       const job = changes.get(change);
       if (job === undefined) continue;
       if ("waitsFor" in found) job.waitsFor = found.waitsFor;
       else {
-        job.inventoryMs = this.#runtime.clock.monotonicMs();
+        const nowMs = clock.monotonicMs();
+        job.inventoryDueMs = nowMs + Math.max(INVENTORY_AGAIN_MS, INVENTORY_PAUSE_RATIO * (nowMs - beganMs));
         if (job.left === undefined) job.left = { ...found };
-        else for (const chunk of job.left.chunks.keys()) if (!found.chunks.has(chunk)) job.left.chunks.delete(chunk);
+        else for (const chunk of job.left.chunks.keys()) if (!found.chunks.has(chunk)) finishChunk(job, chunk);
         job.waitsFor = "";
       }
     }
@@ -223,7 +259,8 @@ export class PartitionMigration {
     if (job.left.forgotten > 0) yield { job, weight: 1, run: () => this.#copyForgotten(job) };
     for (const path of [...job.left.paths]) {
       if (!this.#isWanted(job)) return;
-      await this.#throttle.file(job.isRebuild);
+      // Fewer copies are a way out of a full disk, so that is as urgent as a rebuild.
+      await this.#throttle.file(job.isRebuild || (job.verifies && job.change.joining.length === 0));
       yield { job, weight: 1, run: () => this.#copyFile(job, path) };
     }
     const chunks = [...job.left.chunks.values()];
@@ -235,11 +272,14 @@ export class PartitionMigration {
     }
   }
 
-  /** A replica fetches the chunks of one request in turn, so a rebuild asks for each chunk separately. */
+  /**
+   * A replica fetches the chunks of one request in turn, so a rebuild asks for each chunk separately. So does a verification,
+   * in which a damaged chunk must not hold up others.
+   */
   #nextGroup(job: Job): { readonly size: number; readonly weight: number } {
     const atOnce = this.#throttle.chunksAtOnce(this.#maps.map.policy.chunkSizeBytes);
     if (job.isRebuild) return { size: 1, weight: MIGRATION_FILES_IN_FLIGHT / Math.min(atOnce, this.#rebuildWindow.size) };
-    const size = Math.min(TAKE_CHUNKS_MAX, atOnce);
+    const size = job.verifies ? 1 : Math.min(TAKE_CHUNKS_MAX, atOnce);
     return { size, weight: Math.max(CHUNK_GROUP_WEIGHT, (MIGRATION_FILES_IN_FLIGHT * size) / atOnce) };
   }
 
@@ -274,6 +314,7 @@ export class PartitionMigration {
         const sizeBytes = learnedBytes + (answer.completed?.sizeBytes ?? 0);
         job.sizeBytes += sizeBytes;
         await this.#throttle.bytes(sizeBytes, job.isRebuild);
+        if (job.verifies && answer.completed?.lost) return this.#noteLost(job, path, `a version of ${path}`);
         if (answer.completed && answer.completed.lost > 0)
           this.#runtime.log.warn("no replica holds the bytes of some kept versions any more", {
             path,
@@ -283,6 +324,7 @@ export class PartitionMigration {
       });
     }
     left?.paths.delete(path);
+    job.lost.delete(path);
     job.files += 1;
     this.#worker.advance();
   }
@@ -298,18 +340,45 @@ export class PartitionMigration {
   }
 
   async #copyChunks(job: Job, chunks: readonly ChunkAt[]): Promise<void> {
-    const { change, left } = job;
-    await this.#everywhere(change, `chunk ${chunks[0]?.chunk}`, async (node) => {
+    const [first] = chunks;
+    if (first === undefined) return;
+    const what = `chunk ${first.chunk} of ${first.owner}`;
+    await this.#everywhere(job.change, what, async (node) => {
       const answer = await this.#askToTake(node, job, chunks);
-      const { missing = [], lost = [], sizeBytes = 0 } = answer.taken ?? {};
+      const { missing = [], lost = [], sizeBytes = 0, verified = false, verifiedBytes = 0 } = answer.taken ?? {};
+      job.verifiedBytes += verifiedBytes;
       job.sizeBytes += sizeBytes;
       await this.#throttle.bytes(sizeBytes, job.isRebuild);
+      if (job.verifies && lost.length > 0) return this.#noteLost(job, rowName(first), what);
+      if (job.verifies && !verified) return await this.#verifyRemotely(job, node, first);
       if (lost.length > 0) this.#runtime.log.warn("no replica holds an intact copy of chunks", { chunks: [...lost] });
-      return answer.taken && missing.length === 0 ? undefined : "does not hold all of them yet";
+      return answer.taken && missing.length === 0 ? undefined : "has no verified copy yet";
     });
-    for (const chunk of chunks) left?.chunks.delete(rowName(chunk));
+    for (const chunk of chunks) finishChunk(job, rowName(chunk));
     job.chunks += chunks.length;
     this.#worker.advance(chunks.length);
+  }
+
+  /** A replica of a release before 0.8.0 answers from its index, so its copy is read here. Returns what is wrong with it. */
+  async #verifyRemotely(job: Job, node: NodeNumber, { chunk, checksum }: ChunkAt): Promise<string | undefined> {
+    const { http } = nodeOf(this.#maps.map, node);
+    const bytes = await this.#downloads.run(() => this.#bulk.getChunk(http, chunk));
+    if (checksumOf(bytes) !== checksum) {
+      await this.#bulk.reportChunk(http, chunk);
+      return "has a damaged copy";
+    }
+    job.verifiedBytes += bytes.length;
+    return undefined;
+  }
+
+  /** Records that a replica has found no intact copy anywhere, and returns that as the cause of its failure. */
+  #noteLost({ left, lost }: Job, name: string, what: string): string {
+    // The answer of a replica that was not needed may come after the others have succeeded.
+    if (!lost.has(name) && (left?.paths.has(name) || left?.chunks.has(name))) {
+      lost.set(name, `no replica has an intact copy of ${what}`);
+      this.#runtime.log.warn("a partition keeps all its replicas, because none has an intact copy of some data", { what });
+    }
+    return "finds no intact copy";
   }
 
   /** Asks a replica to fetch chunks. The time that a joining replica needs adjusts the window of rebuilds. */
@@ -318,7 +387,7 @@ export class PartitionMigration {
     const beganMs = clock.monotonicMs();
     let answer: AnswerBody | undefined;
     try {
-      answer = await this.#ask(node, 0, { take: { of: job.change.of, chunks } }, TAKE_MS);
+      answer = await this.#ask(node, 0, { take: { of: job.change.of, chunks, verify: job.verifies } }, TAKE_MS);
       return answer;
     } finally {
       if (job.isRebuild && job.change.joining.includes(node))
@@ -378,11 +447,28 @@ export class PartitionMigration {
   }
 }
 
-function newJob(change: Change): Job {
-  return { change, isRebuild: false, left: undefined, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", inventoryMs: 0 };
+function newJob(change: Change, verifies: boolean): Job {
+  const counts = { files: 0, chunks: 0, sizeBytes: 0, verifiedBytes: 0, failedRounds: 0 };
+  return {
+    change,
+    verifies,
+    ...counts,
+    isRebuild: false,
+    left: undefined,
+    lost: new Map(),
+    waitsFor: "",
+    inventoryDueMs: 0,
+    retryAtMs: 0,
+  };
+}
+
+function finishChunk({ left, lost }: Job, name: string): void {
+  left?.chunks.delete(name);
+  lost.delete(name);
 }
 
 function kindOf(job: Job): Kind {
+  if (job.verifies) return "verification";
   return job.isRebuild ? "rebuild" : "rebalancing";
 }
 
@@ -395,7 +481,18 @@ function itemsLeftOf({ left }: Job): number {
 }
 
 function progressOf(job: Job): Carried {
-  const { change, files, chunks, sizeBytes, waitsFor } = job;
+  const { change, files, chunks, sizeBytes, verifies, verifiedBytes, lost } = job;
+  const [waitsFor = job.waitsFor] = lost.values();
   const done = isDone(job);
-  return { of: change.of, done, files, chunks, sizeBytes, waitsFor: done ? "" : waitsFor, itemsLeft: itemsLeftOf(job) };
+  const verification = verifies && { verifies, verifiedBytes, stalled: !done && job.failedRounds > 0, lost: lost.size };
+  return {
+    of: change.of,
+    done,
+    files,
+    chunks,
+    sizeBytes,
+    waitsFor: done ? "" : waitsFor,
+    itemsLeft: itemsLeftOf(job),
+    ...verification,
+  };
 }

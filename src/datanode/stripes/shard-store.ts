@@ -58,6 +58,8 @@ export class ShardStore {
   readonly #bad = new Map<ShardName, number>();
   /** Shards that are marked for deletion. A replica cancels the mark by asking this node to confirm the shard (P42). */
   readonly #doomed = new Set<ShardName>();
+  /** The replicas of a chunk often ask at the same time, and then share one read. */
+  readonly #verifying = new Map<ShardName, Promise<boolean>>();
   readonly #checks: FileChecks;
   readonly #rechecks: WorkQueue<ShardName>;
   #onBad: (shard: ShardName) => void = () => undefined;
@@ -145,14 +147,15 @@ export class ShardStore {
 
   /**
    * Confirms ("vouches for") the intact shards, which cancels their pending deletion (P42). Returns the indexes of the others.
-   * @throws QdfsError STORAGE_FULL if a repair announces new shards that do not fit
+   * @throws QdfsError STORAGE_FULL if a repair announces new shards that do not fit; OVERLOADED if one could not be read
    */
   async vouch({ shards, verify, repairBytes = 0, encoding, sparesTrash }: Vouch): Promise<number[]> {
     const { repairSpace, store } = this.#parts;
     const kind = encoding ? "encoding" : sparesTrash ? "sparing-trash" : "file";
     if (repairBytes > 0)
       for (const shard of shards) if (store.shardBytes(shard) === undefined) repairSpace.reserve(repairBytes, kind);
-    if (verify) for (const shard of shards) await this.verify(shard);
+    for (const shard of verify ? shards : [])
+      if (!(await this.verify(shard))) throw new QdfsError("OVERLOADED", `shard ${shard} cannot be verified now`);
     return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
   }
 
@@ -188,9 +191,13 @@ export class ShardStore {
     return this.#changing.has(shard) || this.#bad.has(shard) ? undefined : this.#parts.store.shardBytes(shard);
   }
 
-  /** Verifies a shard's checksum, and quarantines the shard if it is damaged. */
-  async verify(shard: ShardName): Promise<void> {
-    await this.#parts.buffers.lend((allocate) => this.#verify(shard, allocate));
+  /** Verifies a shard's checksum, and quarantines the shard if it is damaged. Returns false if there is no verdict. */
+  verify(shard: ShardName): Promise<boolean> {
+    const running =
+      this.#verifying.get(shard) ??
+      this.#parts.buffers.lend((allocate) => this.#verify(shard, allocate)).finally(() => this.#verifying.delete(shard));
+    this.#verifying.set(shard, running);
+    return running;
   }
 
   /** Verifies a shard that a reader has reported as damaged. It reads through the page cache, as the reader did. */
@@ -198,15 +205,17 @@ export class ShardStore {
     await this.#verify(shard);
   }
 
-  async #verify(shard: ShardName, allocate?: AllocateBytes): Promise<void> {
+  async #verify(shard: ShardName, allocate?: AllocateBytes): Promise<boolean> {
     if (this.#held(shard) === undefined) {
       if (!(await this.#recheck(shard))) this.#onBad(shard); // the first hint may have been lost
-      return;
+      return true;
     }
     const verdict = await this.#checks.read(shard, checksumOfShard(shard), allocate);
-    if (verdict.kind === "intact" || verdict.kind === "unknown" || this.#indexedBytes(shard) === undefined) return;
+    if (verdict.kind === "unknown") return false;
+    if (verdict.kind === "intact" || this.#indexedBytes(shard) === undefined) return true;
     this.#setAside(shard, verdict);
     this.#markBad(shard, verdict.why);
+    return true;
   }
 
   #markBad(shard: ShardName, why: string): void {

@@ -16,7 +16,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluste
 import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
 import { MIGRATION_BYTES_PER_SEC } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { StorageReport } from "../../core/wire/messages.ts";
+import { NodeState, type StorageReport } from "../../core/wire/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
@@ -89,6 +89,7 @@ const NOTHING_COUNTED: Counts = {
   uncheckedBytes: 0,
   moving: 0,
   unreadable: 0,
+  unanswered: 0,
   mapVersion: 0,
 };
 
@@ -202,6 +203,7 @@ export class StripeKeeper {
     const next = nextStep(situation, chunk, sizeBytes, recorded);
     const spare = recorded === undefined || recorded.hasCopy ? undefined : spareOf(recorded, situation);
     count(counts, spares, sizeBytes, spare, next);
+    if (recorded !== undefined && (spare ?? 0) < 0 && isReadableByMap(recorded, situation)) counts.unanswered += 1;
     if (recorded?.stripe.unchecked) counts.uncheckedBytes += sizeBytes;
     if (next === undefined || chunks.bad.has(chunk)) return;
 
@@ -324,6 +326,13 @@ function withCachedStates(situation: ChunkState): ChunkState {
 /** How many more shards the stripe can lose. Negative: it cannot be read now. */
 function spareOf({ stripe }: StripeRow, { isUp }: ChunkState): number {
   return stripe.holders.filter(isUp).length - stripe.k;
+}
+
+/** Whether k holders still send heartbeats. Under load, a holder may be slow to answer although nothing is wrong with it. */
+function isReadableByMap({ stripe }: StripeRow, { map, isUp }: ChunkState): boolean {
+  const isHeard = (node: NodeNumber): boolean =>
+    map.nodes.some(({ number, state }) => number === node && state !== NodeState.DOWN);
+  return stripe.holders.filter((node) => isUp(node) || isHeard(node)).length >= stripe.k;
 }
 
 /** Adds one chunk to a survey's statistics. `spare` is how many shards it can still lose, or undefined if it has a copy here. */

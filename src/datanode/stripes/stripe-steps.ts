@@ -7,7 +7,7 @@
  */
 
 import { checksumOf } from "../../core/base/checksum.ts";
-import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
@@ -85,7 +85,7 @@ export class StripeSteps {
       const next = nextStep(this.situation, chunk, row.sizeBytes, recorded);
       if (next === undefined || next.waitMs > 0 || next.waitsFor.length > 0) return;
       if (recorded === undefined) await buffers.lendToEncode(row.sizeBytes, (allocate) => this.#code(attempt, row, allocate));
-      else if (next.step === "drop-copy") await this.#dropCopy(attempt, recorded);
+      else if (next.step === "drop-copy") await this.#dropCopy(attempt, row, recorded);
       else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
       else if (next.step === "check") await this.#checkWriters(attempt, row, recorded);
       else await buffers.lend((allocate) => this.#move(attempt, row, recorded, next, allocate));
@@ -118,14 +118,15 @@ export class StripeSteps {
   }
 
   /**
-   * Deletes the whole copy once all holders confirm their shards (P41). The first replica also makes them verify the checksums,
-   * so the last copy is deleted only if the shards are intact.
+   * Deletes the whole copy once all holders confirm their shards (P41). They read the shards first (P65). Only the first
+   * replica insists on that if another one has already dropped its copy, and so has had them read.
    */
-  async #dropCopy(attempt: Attempt, recorded: StripeRow): Promise<void> {
+  async #dropCopy(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
     const { chunks, holders, maps, stripeRecords } = this.#parts;
     const { chunk, stripe } = recorded;
     const isHome = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)))[0] === maps.self;
-    const answers = await holders.vouchAll(chunk, stripe, stripe.holders, isHome);
+    const mustRead = isHome || (await this.#stripeOfOthers(row))?.digest !== stripe.digest;
+    const answers = await holders.vouchAll(chunk, stripe, stripe.holders, mustRead);
     if (answers.every((answer) => answer === "held"))
       await chunks.dropCopy(chunk, () => stripeRecords.write(attempt, { stripes: [{ ...recorded, hasCopy: false }] }));
     else if ((await this.#unassignMissing(attempt, recorded, answers)) === 0)
@@ -233,7 +234,8 @@ export class StripeSteps {
     const supply = async (place: number): Promise<void> => {
       const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
       try {
-        const [answer] = await holders.vouch(node, [shard], false, space);
+        // The old holder deletes its shard after a move, so one that the new holder has already must be intact (P65).
+        const [answer] = await holders.vouch(node, [shard], holders.isUp(stripe.holders[place] ?? NO_HOLDER), space);
         const needsBytes = answer === "missing" || (answer === "held" && isWritersStripe(stripe));
         const bytes = needsBytes && holders.exists(node) ? await shardOf(place) : undefined;
         if (bytes !== undefined && isWritersStripe(stripe)) await supplyWriters(node, shard, bytes, answer === "held");
@@ -282,6 +284,24 @@ export class StripeSteps {
       const known = answers.map((answer, place) => (asked[place] === NO_HOLDER ? "silent" : answer));
       return await this.#unassignMissing(attempt, recorded, known);
     });
+  }
+
+  /**
+   * Whether at least k shards of a chunk were read and found intact (P65). If too few are left, the chunk is repaired from the
+   * copies of other replicas.
+   */
+  async hasIntactShards(row: ChunkRow): Promise<boolean> {
+    const { holders, stripeRecords } = this.#parts;
+    const recorded = stripeRecords.of(row.chunk);
+    if (recorded === undefined) return false;
+    const { stripe } = recorded;
+    // The checksums of a writer's shards do not prove that they give the chunk (P58).
+    if (!stripe.unchecked) {
+      const asked = stripe.holders.map((node) => (holders.isUp(node) ? node : NO_HOLDER));
+      const answers = await holders.vouchAll(row.chunk, stripe, asked, true);
+      if (answers.filter((answer) => answer === "held").length >= stripe.k) return true;
+    }
+    return (await this.#read(row, recorded).catch(ignoreFailure)) !== undefined;
   }
 
   async #unassignMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly HolderAnswer[]): Promise<number> {

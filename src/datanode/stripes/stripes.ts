@@ -149,6 +149,7 @@ export class Stripes {
       uncheckedBytes: survey?.uncheckedBytes ?? 0,
       moving: survey?.moving ?? 0,
       unreadable: survey?.unreadable ?? 0,
+      unanswered: survey?.unanswered ?? 0,
       spares: survey?.spares ?? [],
       mapVersion: survey?.mapVersion ?? 0,
       waitsFor,

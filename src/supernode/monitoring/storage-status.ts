@@ -43,6 +43,7 @@ export function storageStatus(map: ClusterMap, heard: HeartbeatLookup, nowMs: nu
     uncheckedBytes: once(({ uncheckedBytes = 0 }) => uncheckedBytes),
     spares: Array.from({ length: levels }, (_, level) => once(({ spares }) => spares[level] ?? 0)),
     unreadable: once(({ unreadable }) => unreadable),
+    unanswered: once(({ unanswered = 0 }) => unanswered),
     moving: once(({ moving }) => moving),
     waitingPlaces: waitingPlaces(map),
     collectingWaitsFor: map.nodes.flatMap(({ number }) => (awaited.has(number) ? [number] : [])),

@@ -184,11 +184,14 @@ export class LiveStorage {
 
   /**
    * Explains why a result of `lossWithout` cannot be trusted yet. Empty if it can. After a start, lost DataNodes may still
-   * count as up, and those that run may still count as down.
+   * count as up, and those that run may still count as down. Under load, they may also be slow to answer.
    */
   doubtAbout(map: ClusterMap, loss: string): string {
     const { heard, runtime } = this.#parts;
-    if (this.status() === undefined) return "";
+    const status = this.status();
+    if (status === undefined) return "";
+    if (status.unanswered && status.unanswered >= status.unreadable)
+      return "holders of shards send heartbeats, but have not answered other DataNodes";
     const isAwaited = ({ number }: Node): boolean => {
       const heartbeat = heard(number)?.heartbeat;
       const { unreadable = 0, mapVersion = 0 } = heartbeat?.storage ?? {};

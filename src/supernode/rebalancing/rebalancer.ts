@@ -6,7 +6,8 @@
  *
  * * Making a configuration joint is always safe: each of its quorums includes a quorum of the old set, and so meets
  *   whatever was chosen before.
- * * Ending it is safe once a replica reports that W of the new replicas have everything. This stays true for ever.
+ * * Ending it is safe once a replica reports that W of the new replicas have everything. This stays true for ever. If
+ *   copies must be verified (P65), the report has to say that they were.
  * * Taking it back, or redirecting it to other replicas, is always safe (rebalance-plan.ts). This happens if the change is no
  *   longer wanted, or if one of its replicas is lost.
  *
@@ -22,6 +23,7 @@ import { formatHeadroom, MOVE_HEADROOM } from "../../core/cluster/capacity/headr
 import { moveSparesTrash, TRASH_COMES_FIRST } from "../../core/cluster/capacity/trash-first.ts";
 import { configurationOf, isReplica, replicasOf } from "../../core/cluster/map/map.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import {
   begun,
   finished,
@@ -87,7 +89,7 @@ interface WaitingMove {
   readonly limit: SpaceLimit;
 }
 
-const NOTHING_MOVED = { partitions: 0, files: 0, chunks: 0, sizeBytes: 0 };
+const NOTHING_MOVED = { partitions: 0, files: 0, chunks: 0, sizeBytes: 0, verifiedBytes: 0 };
 
 export class Rebalancer {
   readonly #runtime: Runtime;
@@ -110,6 +112,8 @@ export class Rebalancer {
   readonly #bytesByMover = new Map<number, Map<NodeNumber, number>>();
   /** The partitions whose mover has failed to answer during their change. */
   readonly #withFailedMover = new Set<number>();
+  /** For each changing partition, the movers that have finished it without the verification that it needs. */
+  readonly #oldMovers = new Map<number, ReadonlySet<NodeNumber>>();
   /** The DataNodes that have recently received a partition, and when. */
   #joined: readonly { readonly node: NodeNumber; readonly atMs: number }[] = [];
   readonly #remaining = new RemainingTime();
@@ -175,6 +179,7 @@ export class Rebalancer {
     const changing = changingIn(map);
     if (changing.length + this.#moves.length === 0) return null;
     const carried = changing.flatMap(([partition]) => this.#carried.get(partition) ?? []);
+    carried.sort((a, b) => (b.lost ?? 0) - (a.lost ?? 0));
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
     for (const [node, moves] of this.#waitingForRoom(map))
@@ -190,6 +195,8 @@ export class Rebalancer {
       files: this.#moved.files + sumBy(carried, ({ files }) => files),
       chunks: this.#moved.chunks + sumBy(carried, ({ chunks }) => chunks),
       sizeBytes: this.#moved.sizeBytes + sumBy(carried, ({ sizeBytes }) => sizeBytes),
+      verifiedBytes: this.#moved.verifiedBytes + sumBy(carried, ({ verifiedBytes = 0 }) => verifiedBytes),
+      lost: sumBy(carried, ({ lost = 0 }) => lost),
       // Reasons that block many partitions come first, because not all reasons are shown.
       waitsFor: [...new Set([...blocked, ...waits])].slice(0, WAITS_SHOWN),
       copied: moved + carried.filter(({ done }) => done).length,
@@ -313,7 +320,8 @@ export class Rebalancer {
     const budget = this.#budget(map);
     for (const redirect of redirects) changes.set(redirect.partition, withinBudget(map, redirect, budget));
     const ended = changing.filter(([partition, configuration]) => {
-      const { done = false, of } = this.#carried.get(partition) ?? {};
+      const { done = false, of, verifies = false } = this.#carried.get(partition) ?? {};
+      if (!verifies && mustVerify(map, configuration)) return false; // a drain may have begun since the report
       return done && of?.number === configuration.number && !changes.has(partition) && mayEnd(map, configuration);
     });
     for (const [partition, configuration] of ended) changes.set(partition, finished(configuration));
@@ -322,18 +330,28 @@ export class Rebalancer {
     const ignoresTrash = (partition: number): boolean => budget.limitOf(partition) !== "trash";
     const overtaking = this.#hasStalledNode ? startable.filter(({ partition }) => ignoresTrash(partition)) : [];
     const counted = overtaking.length > 0 ? changing.filter(([partition]) => ignoresTrash(partition)) : changing;
-    const running = counted.map(([partition, known]) => changes.get(partition) ?? known).filter(({ sets }) => sets.length > 1);
+    // Nor must a partition whose copies cannot be verified.
+    const running = counted
+      .filter(([partition]) => changes.has(partition) || !this.#carried.get(partition)?.stalled)
+      .map(([partition, known]) => changes.get(partition) ?? known)
+      .filter(({ sets }) => sets.length > 1);
     for (const { partition, next } of this.#withinLimit(map, overtaking.length > 0 ? overtaking : startable, running))
       changes.set(partition, next);
     return { changes, ended: ended.map(([partition]) => partition) };
   }
 
-  /** The changes that fit beside the running ones. Rebalancings may take days, so they do not count against rebuilds. */
+  /**
+   * The changes that fit beside the running ones. Rebalancings may take days, so they do not count against rebuilds. A partition
+   * with a dead replica may not serve until its change begins, so it never waits for a verification.
+   */
   #withinLimit(map: ClusterMap, startable: readonly Redirect[], running: readonly Configuration[]): readonly Redirect[] {
     const free = (used: number): number => Math.max(0, this.#changingMax - used);
     const { rebuilds, rebalancings } = byKind(map, startable);
     const urgent = rebuilds.slice(0, free(running.filter((one) => isRebuild(map, one)).length));
-    return [...urgent, ...rebalancings.slice(0, free(running.length + urgent.length))];
+    const dead = running.some((one) => mustVerify(map, one)) ? deadOf(map) : new Set();
+    const hasDead = ({ partition }: Redirect): boolean =>
+      replicasOf(configurationOf(map, partition)).some((node) => dead.has(node));
+    return [...urgent, ...rebalancings.filter((change, at) => at < free(running.length + urgent.length) || hasDead(change))];
   }
 
   /** True if finished changes may wait for others, so that they share one change of the map. If all are finished, none waits. */
@@ -347,12 +365,13 @@ export class Rebalancer {
     this.#worker.advance(ended.length);
     for (const partition of ended) {
       this.#done.add(partition);
-      const { files = 0, chunks = 0, sizeBytes = 0 } = this.#carried.get(partition) ?? {};
+      const { files = 0, chunks = 0, sizeBytes = 0, verifiedBytes = 0 } = this.#carried.get(partition) ?? {};
       this.#moved = {
         partitions: this.#moved.partitions + 1,
         files: this.#moved.files + files,
         chunks: this.#moved.chunks + chunks,
         sizeBytes: this.#moved.sizeBytes + sizeBytes,
+        verifiedBytes: this.#moved.verifiedBytes + verifiedBytes,
       };
     }
     for (const partition of changes.keys()) {
@@ -360,6 +379,7 @@ export class Rebalancer {
       this.#bytesByMover.delete(partition);
       this.#movers.delete(partition);
       this.#withFailedMover.delete(partition);
+      this.#oldMovers.delete(partition);
     }
   }
 
@@ -453,7 +473,7 @@ export class Rebalancer {
   async #ask(node: NodeNumber, of: readonly { readonly partition: number; readonly number: number }[]): Promise<void> {
     try {
       const { rescanned } = await this.#nodes.call(node, 0, { rescan: { of } }, QUORUM_TIMEOUT_MS);
-      for (const carried of rescanned?.carried ?? []) this.#noteReport(node, carried);
+      for (const carried of rescanned?.carried ?? []) this.#noteReport(node, this.#requireVerified(node, carried));
     } catch (error) {
       const code = codeOf(error);
       if (code === undefined) throw error;
@@ -468,8 +488,24 @@ export class Rebalancer {
     }
   }
 
+  /** A release before 0.8.0 reports the end without verifying (P65). Then the other replicas are asked, one after the other. */
+  #requireVerified(mover: NodeNumber, report: Carried): Carried {
+    const { map } = this.#maps;
+    const { partition } = report.of;
+    const configuration = map.partitions[partition];
+    if (!report.done || report.verifies || configuration === undefined || !mustVerify(map, configuration)) return report;
+    const tried = new Set(this.#oldMovers.get(partition)).add(mover);
+    this.#oldMovers.set(partition, tried);
+    const next = replicasOf(configuration).find((node) => !tried.has(node) && this.#nodes.isSteady(node));
+    if (next !== undefined) this.#movers.set(partition, next);
+    const waitsFor = next === undefined ? `${nodeName(mover)} must be upgraded to verify the copies that stay` : "";
+    return { ...report, done: false, stalled: next === undefined, waitsFor };
+  }
+
   /** Keeps what earlier movers have done. A new one goes through the same files and chunks, but copies only missing bytes. */
-  #noteReport(mover: NodeNumber, { of, done, files, chunks, sizeBytes, waitsFor, itemsLeft = 0 }: Carried): void {
+  #noteReport(mover: NodeNumber, report: Carried): void {
+    const { of, done, files, chunks, sizeBytes, waitsFor, itemsLeft = 0 } = report;
+    const { verifies = false, verifiedBytes = 0, stalled = false, lost = 0 } = report;
     const { partition, number } = of;
     const before = this.#carried.get(partition);
     const bytes = this.#bytesByMover.get(partition) ?? new Map<NodeNumber, number>();
@@ -482,6 +518,10 @@ export class Rebalancer {
       sizeBytes: bytes.values().reduce((sum, one) => sum + one, 0),
       waitsFor,
       itemsLeft,
+      verifies,
+      verifiedBytes,
+      stalled,
+      lost,
     });
   }
 

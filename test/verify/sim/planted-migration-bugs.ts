@@ -23,7 +23,7 @@ export const MIGRATION_GUARD_BUGS: readonly UnitTestBug[] = [
     ["any answer confirms the erased operations", "answer.remembered ?", "true ?", "not done"],
     ["a migration ends without the erased operations", "&& left.forgotten === 0", "", "not done"],
     ["a second inventory forgets all chunks", "!found.chunks.has(chunk)", "true", "not done"],
-    ["a migration inherits an earlier one's progress", "known?.change.of.number === number ?", "known ?", "starts again"],
+    ["a migration inherits an earlier one's progress", "&& known.change.of.number === number ?", "?", "starts again"],
   ]),
   ...disabledGuards("src/datanode/migration/inventory.ts", "test/datanode/migration-guards.test.ts", [
     ["the scan precedes the joining replica's adoption", "joined && reachesIn", "reachesIn", "not done"],

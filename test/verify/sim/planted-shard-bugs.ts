@@ -32,8 +32,8 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ["a shard is quarantined after a read error", 'if (fault.kind !== "damaged") return;', ""],
     [
       "a shard counts as damaged for lack of file descriptors",
-      '|| verdict.kind === "unknown" || this.#indexedBytes(shard) === undefined) return;',
-      '|| !this.#indexedBytes(shard)) return; if (verdict.kind === "unknown") return this.#markBad(shard, "");',
+      'if (verdict.kind === "unknown") return false;',
+      'if (verdict.kind === "unknown") return this.#markBad(shard, "");',
     ],
     ["a slow check quarantines a shard that is being replaced", "|| this.#indexedBytes(shard) === undefined", ""],
     ["a recheck quarantines the shard that has replaced the bad one", "&& isWaiting())", ")"],

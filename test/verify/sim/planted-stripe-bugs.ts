@@ -142,7 +142,7 @@ export const STRIPE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "copy-dropped-unread",
     wrong: "no replica has the holders read their shards before it drops its copy (P41)",
-    edits: [steps("stripe.holders, isHome);", "stripe.holders, false);")],
+    edits: [steps("stripe.holders, mustRead);", "stripe.holders, false);")],
     test,
   },
   {

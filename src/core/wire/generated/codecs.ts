@@ -1167,12 +1167,13 @@ function writeComplete(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeBallot(w, m.ballot); w.ldelim(); }
 }
 function readTake(r: StrictReader, outer: number): Message {
-  const m: Message = { of: null, chunks: [] };
+  const m: Message = { of: null, chunks: [], verify: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.of = m.of == null && !r.merges ? readMoving(r, r.enter()) : r.merged(tag, m.of, readMoving); break;
       case 18: m.chunks.push(readChunkAt(r, r.enter())); break;
+      case 24: m.verify = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1183,6 +1184,7 @@ function readTake(r: StrictReader, outer: number): Message {
 function writeTake(w: DirectWriter, m: Message): void {
   { w.uint32(10).fork(); writeMoving(w, m.of); w.ldelim(); }
   if (m.chunks != null) for (const value of m.chunks) { w.uint32(18).fork(); writeChunkAt(w, value); w.ldelim(); }
+  if (m.verify != null) w.uint32(24).bool(m.verify);
 }
 function readMapAsk(r: StrictReader, outer: number): Message {
   const m: Message = { generation: 0, version: 0, map: NO_BYTES };
@@ -2156,13 +2158,15 @@ function writeCompleted(w: DirectWriter, m: Message): void {
   if (m.lost != null) w.uint32(16).uint32(m.lost);
 }
 function readTaken(r: StrictReader, outer: number): Message {
-  const m: Message = { missing: [], lost: [], sizeBytes: 0 };
+  const m: Message = { missing: [], lost: [], sizeBytes: 0, verified: false, verifiedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.missing.push(r.string()); break;
       case 18: m.lost.push(r.string()); break;
       case 24: m.sizeBytes = r.uint64(); break;
+      case 32: m.verified = r.bool(); break;
+      case 40: m.verifiedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2173,6 +2177,8 @@ function writeTaken(w: DirectWriter, m: Message): void {
   if (m.missing != null) for (const value of m.missing) w.uint32(10).string(value);
   if (m.lost != null) for (const value of m.lost) w.uint32(18).string(value);
   if (m.sizeBytes != null) w.uint32(24).uint64(m.sizeBytes);
+  if (m.verified != null) w.uint32(32).bool(m.verified);
+  if (m.verifiedBytes != null) w.uint32(40).uint64(m.verifiedBytes);
 }
 function readMapAt(r: StrictReader, outer: number): Message {
   const m: Message = { generation: 0, version: 0, map: NO_BYTES };
@@ -2194,7 +2200,7 @@ function writeMapAt(w: DirectWriter, m: Message): void {
   if (m.map != null) w.uint32(26).bytes(m.map);
 }
 function readCarried(r: StrictReader, outer: number): Message {
-  const m: Message = { of: null, done: false, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", itemsLeft: 0 };
+  const m: Message = { of: null, done: false, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", itemsLeft: 0, verifies: false, verifiedBytes: 0, stalled: false, lost: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2205,6 +2211,10 @@ function readCarried(r: StrictReader, outer: number): Message {
       case 40: m.sizeBytes = r.uint64(); break;
       case 50: m.waitsFor = r.string(); break;
       case 56: m.itemsLeft = r.uint64(); break;
+      case 64: m.verifies = r.bool(); break;
+      case 72: m.verifiedBytes = r.uint64(); break;
+      case 80: m.stalled = r.bool(); break;
+      case 88: m.lost = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2220,6 +2230,10 @@ function writeCarried(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
   if (m.waitsFor != null) w.uint32(50).string(m.waitsFor);
   if (m.itemsLeft != null) w.uint32(56).uint64(m.itemsLeft);
+  if (m.verifies != null) w.uint32(64).bool(m.verifies);
+  if (m.verifiedBytes != null) w.uint32(72).uint64(m.verifiedBytes);
+  if (m.stalled != null) w.uint32(80).bool(m.stalled);
+  if (m.lost != null) w.uint32(88).uint64(m.lost);
 }
 function readRescanned(r: StrictReader, outer: number): Message {
   const m: Message = { carried: [] };
@@ -2629,7 +2643,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.directShards != null) w.uint32(64).bool(m.directShards);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
-  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0 };
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2650,6 +2664,7 @@ function readStorageReport(r: StrictReader, outer: number): Message {
       case 120: m.stale = r.bool(); break;
       case 128: m.collecting = r.bool(); break;
       case 136: m.uncheckedBytes = r.uint64(); break;
+      case 160: m.unanswered = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2674,9 +2689,10 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.stale != null) w.uint32(120).bool(m.stale);
   if (m.collecting != null) w.uint32(128).bool(m.collecting);
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
+  if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
 }
 function readStorageStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0 };
+  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0, unanswered: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2697,6 +2713,7 @@ function readStorageStatus(r: StrictReader, outer: number): Message {
       case 120: m.settled = r.bool(); break;
       case 128: m.ageMs = r.uint64(); break;
       case 136: m.uncheckedBytes = r.uint64(); break;
+      case 160: m.unanswered = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2721,6 +2738,7 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
   if (m.settled != null) w.uint32(120).bool(m.settled);
   if (m.ageMs != null) w.uint32(128).uint64(m.ageMs);
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
+  if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
@@ -4852,7 +4870,7 @@ function writeNodeWeight(w: DirectWriter, m: Message): void {
   if (m.share != null) w.uint32(49).double(m.share);
 }
 function readRebalance(r: StrictReader, outer: number): Message {
-  const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [], copied: 0, filesLeft: 0, remainingMs: 0 };
+  const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [], copied: 0, filesLeft: 0, remainingMs: 0, verifiedBytes: 0, lost: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4866,6 +4884,8 @@ function readRebalance(r: StrictReader, outer: number): Message {
       case 64: m.copied = r.uint32(); break;
       case 72: m.filesLeft = r.uint64(); break;
       case 80: m.remainingMs = r.uint64(); break;
+      case 160: m.verifiedBytes = r.uint64(); break;
+      case 168: m.lost = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4883,6 +4903,8 @@ function writeRebalance(w: DirectWriter, m: Message): void {
   if (m.copied != null) w.uint32(64).uint32(m.copied);
   if (m.filesLeft != null) w.uint32(72).uint64(m.filesLeft);
   if (m.remainingMs != null) w.uint32(80).uint64(m.remainingMs);
+  if (m.verifiedBytes != null) w.uint32(160).uint64(m.verifiedBytes);
+  if (m.lost != null) w.uint32(168).uint64(m.lost);
 }
 function readQuorumShare(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, partitions: 0, changing: false };
