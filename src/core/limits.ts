@@ -194,6 +194,10 @@ export const QUIET_OPERATIONS_PER_SEC = 50;
 /** Time limits for a DataNode to fetch all data of one file, and a few chunks, from the others. After that it is asked again. */
 export const COMPLETE_MS = 10_000;
 export const TAKE_MS = 10_000;
+/** `drain`, `replace` and similar commands fail after this long without progress, if the cluster names a reason. */
+export const STALLED_CHANGE_MS = 120_000;
+/** The same if the reason is damage that the DataNodes have not been able to repair. */
+export const UNREPAIRED_DAMAGE_MS = 20_000;
 /** A DataNode that has left a partition drops its data after this long, when clients know the new map. */
 export const LEFT_PARTITION_MS = 60_000;
 /** A DataNode's copies are re-created elsewhere after this downtime: longer than a reboot, before a second failure is likely. */

@@ -1,6 +1,7 @@
 /** Waits for a change of the cluster (client/admin/goals.ts), and reports the progress on stderr. */
 
-import { type Goal, untilReached } from "../../client/admin/goals.ts";
+import { chunksOutOfReach, type Goal, untilReached } from "../../client/admin/goals.ts";
+import { type Rebuild, untilSafeToWipe } from "../../client/admin/wipe-check.ts";
 import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { typedName } from "../../core/base/path.ts";
@@ -34,9 +35,10 @@ export async function waitFor(client: WaitingClient, output: Output, goal: Goal,
   let hasSearched = false;
   const onProgress = async (status: StatusReply): Promise<void> => {
     say(progress.lines(status).join("\n"));
-    const isBlocked = (status.storage?.unreadable ?? 0) > 0;
-    if (isBlocked && !hasSearched) output.notice((await unreadableFiles(client)).join("\n"));
-    hasSearched = isBlocked;
+    const isBlocked = lacksShards(status);
+    const advice = isBlocked && !hasSearched ? await unreadableFiles(client) : [];
+    if (advice.length > 0) output.notice(advice.join("\n"));
+    hasSearched = Boolean(status.storage?.unreadable) && (hasSearched || advice.length > 0);
   };
   adviseIfInterrupted(`the cluster continues; \`${progress.shownBy}\` shows how much is left`);
   try {
@@ -50,6 +52,28 @@ export async function waitFor(client: WaitingClient, output: Output, goal: Goal,
   } finally {
     adviseIfInterrupted(undefined);
   }
+}
+
+/**
+ * Waits until the data of dead DataNodes is rebuilt and, unless a loss is accepted, until their disks may be wiped.
+ * @throws QdfsError as untilSafeToWipe
+ */
+export async function waitForRebuild(
+  client: WaitingClient & Pick<Client, "scrub" | "refreshMap">,
+  output: Output,
+  rebuild: Rebuild & { readonly acceptLoss: boolean },
+  progress: Progress,
+): Promise<StatusReply> {
+  if (rebuild.acceptLoss) return await waitFor(client, output, rebuild.goal, progress);
+  const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
+  const runtime = realRuntime("quiet");
+  const wait = async (goal: Goal): Promise<StatusReply> => {
+    const status = await waitFor(client, output, goal, progress);
+    await client.refreshMap(); // the new DataNodes are asked next
+    return status;
+  };
+  const onProgress = progressPrinter(output, runtime);
+  return await untilSafeToWipe({ runtime, wait, onProgress, scrub: (node, start) => client.scrub(node, { start }) }, rebuild);
 }
 
 /** Prints changed progress less and less often. A rebuild can take days, and its figures change with every status. */
@@ -66,16 +90,27 @@ export function progressPrinter(output: Pick<Output, "notice">, { clock }: Pick<
   };
 }
 
+/** Counts from before the newest map may be from a time when a DataNode was still starting. */
+function lacksShards({ storage }: StatusReply): boolean {
+  return Boolean(storage?.current) && chunksOutOfReach(storage) > 0;
+}
+
 /** Names the files with too few shards, because their chunks can be neither moved nor turned into copies. */
 async function unreadableFiles(client: WaitingClient): Promise<readonly string[]> {
   const observations = await client.examine(SEARCHED_FILES_MAX).catch(ignoreFailure);
   const { fewShards = [], isAll = false } = observations?.files ?? {};
   const advice = "Chunks with too few shards stay as they are. Start the DataNodes that are down";
   const [first] = fewShards;
-  if (first === undefined)
+  if (first === undefined) {
+    // The search may have found nothing because the shards are back. Purging would then destroy intact versions.
+    const status = await client.status({ eventual: true }).catch(ignoreFailure);
+    if (status === undefined || !lacksShards(status)) return [];
     return isAll
-      ? [`${advice}. No current file has such a chunk, so it belongs to an old version or the trash: see \`qdfs help purge\``]
+      ? [
+          `${advice}. No current file has such a chunk, so it may belong to an old version or the trash. Only if \`qdfs doctor\` keeps reporting it, see \`qdfs help purge\``,
+        ]
       : [`${advice}. \`qdfs doctor --limit K\` names their files, if K covers all files`];
+  }
   const more = fewShards.length - DOCTOR_EXAMPLES_MAX;
   return [
     `${advice}. These files cannot be read:`,

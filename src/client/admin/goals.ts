@@ -10,8 +10,10 @@ import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
 import { formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { STALLED_CHANGE_MS, UNREPAIRED_DAMAGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { NodeState, Standing, type StatusReply } from "../../core/wire/messages.ts";
+import { blockedMove, lostData, progressMark, unfinished } from "./obstacles.ts";
 
 const POLL_MS = 500;
 
@@ -20,6 +22,8 @@ export interface Goal {
   isReached(status: StatusReply): boolean;
   /** Whether `isReached` relies on what the DataNodes report about shards. */
   readonly usesReports: boolean;
+  /** What holds the change up, if anything does. Without this method, the wait has no limit. */
+  obstacle?(status: StatusReply): QdfsError | undefined;
 }
 
 export interface WaitPorts {
@@ -35,17 +39,26 @@ export interface WaitPorts {
  * Resolves with the first status that proves the goal. It goes on waiting while no SuperNode answers or leads: the others may
  * have an old map, and they hear no reports. A goal that relies on reports must hold until every DataNode has reported again,
  * because one of them may have been given work just after its last report.
- * @throws QdfsError as `isReached`; errors of `status` that waiting does not fix
+ * @throws QdfsError as `isReached`; errors of `status` that waiting does not fix; the goal's obstacle, or the lack
+ * of a leader, if it lasts while nothing makes progress
  */
 export async function untilReached(goal: Goal, waiting: WaitPorts): Promise<StatusReply> {
   const { clock, timers } = waiting.runtime;
   let reachedMs: number | undefined;
+  const failIfStalled = stallDetector(clock);
   for (; ; await sleep(timers, POLL_MS)) {
     const askedMs = clock.monotonicMs();
     const status = await leaderStatus(waiting);
-    if (status === undefined || !goal.isReached(status)) {
+    if (typeof status === "string") {
       reachedMs = undefined;
-      if (status !== undefined) await waiting.onProgress(status);
+      waiting.onTrouble(status);
+      failIfStalled("", goal.obstacle && unfinished(status));
+      continue;
+    }
+    if (!goal.isReached(status)) {
+      reachedMs = undefined;
+      await waiting.onProgress(status);
+      failIfStalled(progressMark(status), goal.obstacle?.(status));
       continue;
     }
     reachedMs ??= clock.monotonicMs();
@@ -53,16 +66,28 @@ export async function untilReached(goal: Goal, waiting: WaitPorts): Promise<Stat
   }
 }
 
-async function leaderStatus({ status, onTrouble }: WaitPorts): Promise<StatusReply | undefined> {
+/** Returns a function that throws the obstacle when there has been one for too long, and the mark of progress has not changed. */
+function stallDetector(clock: Runtime["clock"]): (mark: string, obstacle: QdfsError | undefined) => void {
+  let stall: { readonly mark: string; sinceMs?: number } = { mark: "" };
+  return (mark, obstacle) => {
+    if (mark !== stall.mark) stall = { mark };
+    // A reason may vanish between two attempts, so only progress resets the time.
+    if (obstacle === undefined) return;
+    stall.sinceMs ??= clock.monotonicMs();
+    if (clock.monotonicMs() - stall.sinceMs >= (obstacle.code === "CORRUPT" ? UNREPAIRED_DAMAGE_MS : STALLED_CHANGE_MS))
+      throw obstacle;
+  };
+}
+
+/** The status, or the reason why there is none from a leader. */
+async function leaderStatus({ status }: WaitPorts): Promise<StatusReply | string> {
   try {
     const reply = await status();
-    if (!isLeaderless(reply)) return reply;
-    onTrouble("no SuperNode leads");
+    return isLeaderless(reply) ? "no SuperNode leads" : reply;
   } catch (error) {
     if (!(error instanceof QdfsError) || error.retry === "never") throw error;
-    onTrouble(error.message);
+    return error.message;
   }
-  return undefined;
 }
 
 /**
@@ -76,7 +101,7 @@ export function drained(number: NodeNumber): Goal {
       throw new QdfsError("WRONG_STATE", `${nodeName(number)} stays in the cluster: the operation was cancelled`);
     return row.partitions === 0 && !row.mayHoldShards;
   };
-  return { isReached, usesReports: false };
+  return { isReached, usesReports: false, obstacle: blockedMove };
 }
 
 /**
@@ -92,10 +117,15 @@ export function replaced(number: NodeNumber): Goal {
     if (row !== undefined || quorums.some(({ n }) => n < policy.n)) return false;
     if (!storage) return !nodes.some(({ mayHoldShards }) => mayHoldShards);
     // Stripes that cannot be read cannot be rebuilt either, and a full disk may never get room.
-    const isStuck = storage.moving <= storage.unreadable || fullHolders(status).length > 0;
+    const isStuck = storage.moving <= chunksOutOfReach(storage) || fullHolders(status).length > 0;
     return storage.current && !rebalance?.moving && isStuck;
   };
-  return { isReached, usesReports: true };
+  return { isReached, usesReports: true, obstacle: blockedMove };
+}
+
+/** The number of chunks with too few shards, without those whose holders may only be slow. */
+export function chunksOutOfReach(storage: StatusReply["storage"]): number {
+  return (storage?.unreadable ?? 0) - (storage?.unanswered ?? 0);
 }
 
 /** The names of the DataNodes that should get shards, but are full. */
@@ -115,13 +145,20 @@ export function restored(numbers: readonly NodeNumber[]): Goal {
     // No DataNode has the number 0. So the copies are checked even if all the dead have left the map.
     return [0, ...numbers, ...dead].every((number) => replaced(number).isReached(status)) && (mayBeStuck || !status.rebalance);
   };
-  return { isReached, usesReports: true };
+  return { isReached, usesReports: true, obstacle: blockedMove };
 }
 
-/** No partition depends on a dead DataNode any more, and all have the quorum of the policy. */
+/**
+ * No partition depends on a dead DataNode any more, and all have the quorum of the policy. Partitions with more survivors than
+ * that needs are not awaited: they serve while their copies are verified (P65).
+ */
 export function inService(): Goal {
-  const isReached = ({ nodes, policy, rebalance }: StatusReply): boolean =>
-    Boolean(policy.sinceMs) && !rebalance?.moving && nodes.every(({ node }) => standingOf(node) !== Standing.DEAD);
+  const isReached = ({ nodes, policy, quorums, rebalance }: StatusReply): boolean => {
+    if (nodes.some(({ node }) => standingOf(node) === Standing.DEAD)) return false;
+    const awaited = quorums.filter(({ n }) => n <= policy.n);
+    if (awaited.length === quorums.length) return Boolean(policy.sinceMs) && !rebalance?.moving;
+    return awaited.every(({ n, w, r }) => n === policy.n && w === policy.w && r === policy.r);
+  };
   return { isReached, usesReports: false };
 }
 
@@ -133,7 +170,7 @@ export function quorumInForce(wanted: QuorumSpec): Goal {
       throw new QdfsError("CONFLICT", `somebody else set another quorum meanwhile: ${formatQuorum(policy)}`, { n, w, r, name });
     return Boolean(policy.sinceMs);
   };
-  return { isReached, usesReports: false };
+  return { isReached, usesReports: false, obstacle: lostData };
 }
 
 /** All chunks are stored as the map says. With `wanted`, `isReached` throws CONFLICT if somebody sets another code. */

@@ -49,7 +49,7 @@ export type Target = { readonly node: NodeNumber } | { readonly machine: string 
 
 /** Repeats `attempt` like `retry`, until `timeoutMs` has passed. It waits through a failover or a slow SuperNode, too. */
 export function poll<Result>(
-  { runtime }: OperatorPorts,
+  { runtime }: Pick<OperatorPorts, "runtime">,
   timeoutMs: number,
   attempt: Parameters<typeof retry<Result>>[1],
 ): Promise<Result> {

@@ -24,6 +24,10 @@ export class DrainCommand extends ClientCommand {
       The cluster moves the data in the background, and continues if this command is interrupted or servers restart. Run the
       same command again to wait for it. \`qdfs nodes\` shows how much is left. --cancel stops the drain, and moves the data
       back.
+
+      The DataNode gives up a copy only after those that stay have been read and found intact. Without --no-wait, exit code 0
+      means that no data depends on its disk any more. The command exits with 9 if some data has no intact copy, and with 5 if
+      the drain has waited for other disks for two minutes.
     `,
     examples: [
       ["Show what would be moved, and how long it may take", "$0 drain dn-2 --dry-run"],

@@ -20,10 +20,9 @@ import {
   lackingFields,
   leaveProgress,
   leaveRow,
-  mayLackData,
 } from "../../administration/leave.ts";
 import { checkRoom } from "../../administration/room-check.ts";
-import { waitFor } from "../../administration/wait.ts";
+import { waitForRebuild } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -43,6 +42,9 @@ export class RemoveCommand extends ClientCommand {
       If W or more replicas of a partition are dead (with w=1: one), there may be acknowledged writes that no other replica has.
       The command then shows how many partitions are affected, and requires --accept-loss. It also requires that flag if chunks
       may have too few shards left.
+
+      Without --accept-loss and --no-wait, exit code 0 means that the disk may be wiped, as for \`qdfs replace\`. If some
+      copies or shards are not rebuilt, the command waits for a scrub of the remaining ones.
 
       One of several SuperNodes can be removed at any time, as long as a majority of them is reachable. It may be down, or be
       the leader. Its process exits, and its data directory is rejected from then on. With \`qdfs server\`, the first three machines of the
@@ -97,8 +99,9 @@ export class RemoveCommand extends ClientCommand {
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
-      const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
-      await releaseDisk(output, before, number, formatLoss(reply) !== "" || mayLackData(status));
+      const rebuild = { goal: replaced(number), dead: [number], before, acceptLoss: this.acceptLoss };
+      const status = this.dead ? await waitForRebuild(client, output, rebuild, leaveProgress(number)) : undefined;
+      await releaseDisk(output, before, number, this.acceptLoss || formatLoss(reply) !== "");
       const fields = { ...row, state: "removed", ...lackingFields(status) };
       output.row(fields, `${name} was removed${formatLacking(status)}`);
       return Exit.DONE;

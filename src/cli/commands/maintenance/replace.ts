@@ -21,9 +21,9 @@ import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
-import { formatLoss, formatRebuilt, lackingFields, mayLackData, REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { formatLoss, formatRebuilt, lackingFields, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom } from "../../administration/room-check.ts";
-import { waitFor } from "../../administration/wait.ts";
+import { waitForRebuild } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
@@ -43,6 +43,9 @@ export class ReplaceCommand extends ClientCommand {
 
       You confirm that the old disk will never be used again. If data may be lost without it, the command refuses unless you add
       --accept-loss. If you interrupt the command, run it again. After the loss of most machines, use \`qdfs recover\` instead.
+
+      Without --accept-loss, exit code 0 means that the old disk may be wiped. The command exits with 9 if that disk may have
+      the last intact copy of some data, and with 5 if the rebuild has waited for other disks for two minutes.
     `,
     examples: [
       ["Replace the disk of dn-3", "$0 replace dn-3"],
@@ -94,9 +97,10 @@ export class ReplaceCommand extends ClientCommand {
       requireRestorable(await client.examine(0, 1));
       // The size of a new disk is known only after it has joined.
       await checkRoom(client, output, (map) => map, { onlyWarn: true });
-      const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
+      const rebuild = { goal: restored(nodes), dead: nodes, before: before.map, acceptLoss };
+      const status = await waitForRebuild(client, output, rebuild, REPAIR_PROGRESS);
       await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
-      const mayHoldLostData = formatLoss(loss) !== "" || mayLackData(status);
+      const mayHoldLostData = acceptLoss || formatLoss(loss) !== "";
       for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
         output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap(), mayHoldLostData));
       const fields = { ...row, state: "replaced", ...lackingFields(status) };

@@ -11,16 +11,9 @@ import { nodesOn } from "../../../core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import { LeaveStep } from "../../../core/wire/messages.ts";
-import {
-  formatLacking,
-  formatLoss,
-  lackingFields,
-  leaveProgress,
-  mayLackData,
-  REPAIR_PROGRESS,
-} from "../../administration/leave.ts";
+import { formatLacking, formatLoss, lackingFields, leaveProgress, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
-import { waitFor } from "../../administration/wait.ts";
+import { waitFor, waitForRebuild } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
@@ -37,7 +30,8 @@ export class RetireCommand extends ClientCommand {
       starts with empty disks.
 
       With --dead, you confirm that the machine will never run again with these disks. Its data is re-created from the other
-      copies. If you interrupt the command, run it again.
+      copies. If you interrupt the command, run it again. Without --accept-loss, exit code 0 means that no data depends on
+      the machine's disks any more.
     `,
     examples: [
       ["Move all data off node4, and remove it", "$0 retire node4"],
@@ -94,12 +88,13 @@ export class RetireCommand extends ClientCommand {
       for (const number of superNodes) await client.removeSuperNode(number, { dryRun: false });
       const revoked = await revokeMachine(client, output, machine, await client.refreshMap(), this.addresses());
       if (dead) requireRestorable(await client.examine(0, 1));
-      const status = dead ? await waitFor(client, output, restored(nodes), REPAIR_PROGRESS) : undefined;
+      const rebuild = { goal: restored(nodes), dead: nodes, before: map, acceptLoss };
+      const status = dead ? await waitForRebuild(client, output, rebuild, REPAIR_PROGRESS) : undefined;
       const next =
         "Stop and disable its server. Take it off the list of the other machines, and restart them one after the other";
       const fields = { ...row, state: "retired", revoked, ...lackingFields(status) };
       output.row(fields, `${machine} was retired${formatLacking(status)}. ${next}`);
-      const mayHoldLostData = loss !== "" || mayLackData(status);
+      const mayHoldLostData = acceptLoss;
       const disks = { machine, hadSuperNode: superNodes.length > 0, keepsAccounts: false, mayHoldLostData };
       output.notice(`after that, ${formatSecretsLeft(disks)}`);
       return Exit.DONE;
