@@ -614,6 +614,8 @@ export interface Scan {
   readonly chunks: boolean;
   readonly after: string;
   readonly limit: number;
+  /** The answer may leave out the files whose heads name none of these uploads, and have any order. */
+  readonly naming?: readonly string[];
 }
 
 /**
@@ -687,6 +689,24 @@ export interface Reclaim {
   readonly readsOf?: OldVersion | null;
   /** report the owners of these chunks */
   readonly ownersOf?: readonly string[];
+  /** list the old versions with chunks that follow this entry, oldest first */
+  readonly replacedAfter?: Replaced | null;
+}
+
+/** An entry of a DataNode's index of old versions. */
+export interface Replaced {
+  /** when a version of the file was replaced or deleted, Unix epoch */
+  readonly atMs: number;
+  readonly path: Path;
+  readonly headBytes: number;
+}
+
+export interface ReplacedPage {
+  readonly entries: readonly Replaced[];
+  /** without entries: the index is still being built, so ask again */
+  readonly hasMore: boolean;
+  /** the index lacks the latest changes */
+  readonly isStale: boolean;
 }
 
 export interface OldVersion {
@@ -705,6 +725,8 @@ export interface Reclaimed {
   readonly owners: readonly ChunkAt[];
   /** no client has asked for a version of the file that was written after this time */
   readonly unreadAfterMs?: number;
+  /** absent: the receiver has no usable index of old versions */
+  readonly replaced?: ReplacedPage | null;
 }
 
 /** One configuration of a partition, by number. */
@@ -3282,6 +3304,8 @@ export interface Messages {
   readonly Erase: Erase;
   readonly Release: Release;
   readonly Reclaim: Reclaim;
+  readonly Replaced: Replaced;
+  readonly ReplacedPage: ReplacedPage;
   readonly OldVersion: OldVersion;
   readonly Reclaimed: Reclaimed;
   readonly Moving: Moving;

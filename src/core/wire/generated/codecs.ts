@@ -1128,7 +1128,7 @@ function writeSuspect(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(10).string(m.path);
 }
 function readScan(r: StrictReader, outer: number): Message {
-  const m: Message = { of: [], chunks: false, after: "", limit: 0 };
+  const m: Message = { of: [], chunks: false, after: "", limit: 0, naming: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1136,6 +1136,7 @@ function readScan(r: StrictReader, outer: number): Message {
       case 16: m.chunks = r.bool(); break;
       case 26: m.after = r.string(); break;
       case 32: m.limit = r.uint32(); break;
+      case 42: m.naming.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1147,6 +1148,7 @@ function writeScan(w: DirectWriter, m: Message): void {
   if (m.chunks != null) w.uint32(16).bool(m.chunks);
   if (m.after != null) w.uint32(26).string(m.after);
   if (m.limit != null) w.uint32(32).uint32(m.limit);
+  if (m.naming != null) for (const value of m.naming) w.uint32(42).string(value);
 }
 function readComplete(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -1282,7 +1284,7 @@ function writeRelease(w: DirectWriter, m: Message): void {
   if (m.running != null) for (const value of m.running) w.uint32(34).string(value);
 }
 function readReclaim(r: StrictReader, outer: number): Message {
-  const m: Message = { droppedAt: 0, purge: null, readsOf: null, ownersOf: [] };
+  const m: Message = { droppedAt: 0, purge: null, readsOf: null, ownersOf: [], replacedAfter: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1290,6 +1292,7 @@ function readReclaim(r: StrictReader, outer: number): Message {
       case 18: m.purge = m.purge == null && !r.merges ? readOldVersion(r, r.enter()) : r.merged(tag, m.purge, readOldVersion); break;
       case 26: m.readsOf = m.readsOf == null && !r.merges ? readOldVersion(r, r.enter()) : r.merged(tag, m.readsOf, readOldVersion); break;
       case 34: m.ownersOf.push(r.string()); break;
+      case 42: m.replacedAfter = m.replacedAfter == null && !r.merges ? readReplaced(r, r.enter()) : r.merged(tag, m.replacedAfter, readReplaced); break;
       default: r.skip(tag);
     }
   }
@@ -1301,6 +1304,45 @@ function writeReclaim(w: DirectWriter, m: Message): void {
   if (m.purge != null) { w.uint32(18).fork(); writeOldVersion(w, m.purge); w.ldelim(); }
   if (m.readsOf != null) { w.uint32(26).fork(); writeOldVersion(w, m.readsOf); w.ldelim(); }
   if (m.ownersOf != null) for (const value of m.ownersOf) w.uint32(34).string(value);
+  if (m.replacedAfter != null) { w.uint32(42).fork(); writeReplaced(w, m.replacedAfter); w.ldelim(); }
+}
+function readReplaced(r: StrictReader, outer: number): Message {
+  const m: Message = { atMs: 0, path: "", headBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.atMs = r.int64(); break;
+      case 18: m.path = r.string(); break;
+      case 24: m.headBytes = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReplaced(w: DirectWriter, m: Message): void {
+  if (m.atMs != null) w.uint32(8).int64(m.atMs);
+  if (m.path != null) w.uint32(18).string(m.path);
+  if (m.headBytes != null) w.uint32(24).uint32(m.headBytes);
+}
+function readReplacedPage(r: StrictReader, outer: number): Message {
+  const m: Message = { entries: [], hasMore: false, isStale: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.entries.push(readReplaced(r, r.enter())); break;
+      case 16: m.hasMore = r.bool(); break;
+      case 24: m.isStale = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReplacedPage(w: DirectWriter, m: Message): void {
+  if (m.entries != null) for (const value of m.entries) { w.uint32(10).fork(); writeReplaced(w, value); w.ldelim(); }
+  if (m.hasMore != null) w.uint32(16).bool(m.hasMore);
+  if (m.isStale != null) w.uint32(24).bool(m.isStale);
 }
 function readOldVersion(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", version: 0, random: "" };
@@ -1322,7 +1364,7 @@ function writeOldVersion(w: DirectWriter, m: Message): void {
   if (m.random != null) w.uint32(26).string(m.random);
 }
 function readReclaimed(r: StrictReader, outer: number): Message {
-  const m: Message = { count: 0, afterMs: 0, readAtMs: 0, owners: [], unreadAfterMs: 0 };
+  const m: Message = { count: 0, afterMs: 0, readAtMs: 0, owners: [], unreadAfterMs: 0, replaced: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1331,6 +1373,7 @@ function readReclaimed(r: StrictReader, outer: number): Message {
       case 24: m.readAtMs = r.int64(); break;
       case 34: m.owners.push(readChunkAt(r, r.enter())); break;
       case 40: m.unreadAfterMs = r.int64(); break;
+      case 50: m.replaced = m.replaced == null && !r.merges ? readReplacedPage(r, r.enter()) : r.merged(tag, m.replaced, readReplacedPage); break;
       default: r.skip(tag);
     }
   }
@@ -1343,6 +1386,7 @@ function writeReclaimed(w: DirectWriter, m: Message): void {
   if (m.readAtMs != null) w.uint32(24).int64(m.readAtMs);
   if (m.owners != null) for (const value of m.owners) { w.uint32(34).fork(); writeChunkAt(w, value); w.ldelim(); }
   if (m.unreadAfterMs != null) w.uint32(40).int64(m.unreadAfterMs);
+  if (m.replaced != null) { w.uint32(50).fork(); writeReplacedPage(w, m.replaced); w.ldelim(); }
 }
 function readMoving(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0 };
@@ -6122,6 +6166,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Erase: { read: readErase, write: writeErase },
   Release: { read: readRelease, write: writeRelease },
   Reclaim: { read: readReclaim, write: writeReclaim },
+  Replaced: { read: readReplaced, write: writeReplaced },
+  ReplacedPage: { read: readReplacedPage, write: writeReplacedPage },
   OldVersion: { read: readOldVersion, write: writeOldVersion },
   Reclaimed: { read: readReclaimed, write: writeReclaimed },
   Moving: { read: readMoving, write: writeMoving },
