@@ -20,8 +20,10 @@ import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../core/li
 import { barrierNeed, reachesIn, scanNeed } from "../../core/register/quorum.ts";
 import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../core/wire/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
+import type { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import { InventorySet } from "./inventory-set.ts";
 
 /** A partition whose replicas change from one set to another. */
 export interface Change {
@@ -35,9 +37,9 @@ export interface Change {
 /** What must be copied, or the reason why it is not known yet. */
 export type Inventory =
   | {
-      readonly paths: Set<Path>;
+      readonly paths: InventorySet<Path>;
       /** By row name (wire/owned-chunk.ts). */
-      readonly chunks: Map<string, ChunkAt>;
+      readonly chunks: InventorySet<ChunkAt>;
       /** The highest `forgotten` stamp of the partition's absent files (P14). 0 if nothing was erased. */
       readonly forgotten: number;
     }
@@ -55,6 +57,7 @@ export async function takeInventory(
   changes: readonly Change[],
   maps: AdoptedMap,
   peers: Peers,
+  slice: TimeSlice,
 ): Promise<ReadonlyMap<Change, Inventory>> {
   const adopters = await adoptersAmong(new Set(changes.flatMap(({ configuration }) => replicasOf(configuration))), maps, peers);
   const results = new Map<Change, Inventory>();
@@ -63,7 +66,7 @@ export async function takeInventory(
     const waitsFor = whyWait(change, adopters);
     if (waitsFor !== undefined) results.set(change, { waitsFor });
     else if (mustCopy(change.from, change.to) || mustVerify(maps.map, change.configuration)) ready.push(change);
-    else results.set(change, { paths: new Set(), chunks: new Map(), forgotten: 0 });
+    else results.set(change, new Found());
   }
   const scanned = new Map(ready.map((change) => [change, new Found()]));
   for (const node of peers.inOrder([...adopters])) {
@@ -72,7 +75,7 @@ export async function takeInventory(
     const wanted = ready.filter(
       (change) => change.from.nodes.includes(node) && (leaves(change) || scanned.get(change)?.enough(change.from) === false),
     );
-    if (wanted.length > 0) await scan(node, wanted, scanned, peers, maps.map);
+    if (wanted.length > 0) await scan(node, wanted, scanned, peers, maps.map, slice);
   }
   for (const [change, found] of scanned) {
     const { paths, chunks, forgotten } = found;
@@ -85,12 +88,20 @@ export async function takeInventory(
 
 /** What the scans have found in one partition. */
 class Found {
-  readonly paths = new Set<Path>();
-  readonly chunks = new Map<string, ChunkAt>();
+  readonly paths = new InventorySet<Path>((path) => path);
+  readonly chunks = new InventorySet<ChunkAt>(rowName);
   forgotten = 0;
   /** Replicas whose scan is complete. */
   readonly by = new Set<NodeNumber>();
   why = "";
+
+  /** Adds the result of a replica's complete scan. */
+  add(node: NodeNumber, { paths, chunks, forgotten }: Found): void {
+    this.paths.merge(paths);
+    this.chunks.merge(chunks);
+    this.forgotten = Math.max(this.forgotten, forgotten);
+    this.by.add(node);
+  }
 
   enough(set: ReplicaSet): boolean {
     return reachesIn(set, scanNeed, this.by);
@@ -128,15 +139,16 @@ async function scan(
   scanned: ReadonlyMap<Change, Found>,
   peers: Peers,
   map: ClusterMap,
+  slice: TimeSlice,
 ): Promise<void> {
   const of = changes.map((change) => change.of);
-  const pages: Scanned[] = [];
+  const byPartition = new Map(of.map(({ partition }) => [partition, new Found()]));
   try {
     for (const chunks of [false, true]) {
       for (let after: string | undefined = ""; after !== undefined; ) {
         const request: Scan = { of, chunks, after, limit: SCAN_PAGE_MAX };
         const answer = await peers.call(node, 0, { scan: request }, CONTROL_CALL_MS);
-        if (answer.scanned) pages.push(answer.scanned);
+        if (answer.scanned) addPage(answer.scanned, byPartition, map);
         after = answer.scanned?.next || undefined;
       }
     }
@@ -148,25 +160,19 @@ async function scan(
     }
     return;
   }
-  sort(node, changes, scanned, pages, map);
+  for (const change of changes) {
+    const found = byPartition.get(change.of.partition);
+    byPartition.delete(change.of.partition);
+    if (found !== undefined) await slice.run(() => scanned.get(change)?.add(node, found));
+  }
 }
 
-function sort(
-  node: NodeNumber,
-  changes: readonly Change[],
-  scanned: ReadonlyMap<Change, Found>,
-  pages: readonly Scanned[],
-  map: ClusterMap,
-): void {
-  const byPartition = new Map(changes.map((change) => [change.of.partition, scanned.get(change)]));
-  for (const { paths, chunks, memories = [] } of pages) {
-    for (const { partition, forgotten } of memories) {
-      const found = byPartition.get(partition);
-      if (found !== undefined) found.forgotten = Math.max(found.forgotten, forgotten);
-    }
-    for (const path of paths) byPartition.get(partitionOf(map, path))?.paths.add(path);
-    for (const { chunk, owner, checksum } of chunks)
-      byPartition.get(chunkPartitionOf(map, chunk))?.chunks.set(rowName({ chunk, owner }), { chunk, owner, checksum });
+function addPage({ paths, chunks, memories = [] }: Scanned, byPartition: ReadonlyMap<number, Found>, map: ClusterMap): void {
+  for (const { partition, forgotten } of memories) {
+    const found = byPartition.get(partition);
+    if (found !== undefined) found.forgotten = Math.max(found.forgotten, forgotten);
   }
-  for (const found of byPartition.values()) found?.by.add(node);
+  for (const path of paths) byPartition.get(partitionOf(map, path))?.paths.append(path);
+  for (const { chunk, owner, checksum } of chunks)
+    byPartition.get(chunkPartitionOf(map, chunk))?.chunks.append({ chunk, owner, checksum });
 }

@@ -49,6 +49,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
+import type { InventorySet } from "./inventory-set.ts";
 import { MigrationThrottle } from "./migration-throttle.ts";
 import { RebuildWindow } from "./rebuild-window.ts";
 
@@ -81,7 +82,7 @@ interface Job {
   /** Whether the job restores missing copies, as of the last order. */
   isRebuild: boolean;
   /** What is still to be copied. Undefined before the first inventory. */
-  left: { readonly paths: Set<Path>; readonly chunks: Map<string, ChunkAt>; forgotten: number } | undefined;
+  left: { readonly paths: InventorySet<Path>; readonly chunks: InventorySet<ChunkAt>; forgotten: number } | undefined;
   files: number;
   chunks: number;
   sizeBytes: number;
@@ -219,7 +220,8 @@ export class PartitionMigration {
     const { clock } = this.#runtime;
     const beganMs = clock.monotonicMs();
     const changes = new Map(jobs.map((job) => [job.change, job]));
-    for (const [change, found] of await takeInventory([...changes.keys()], this.#maps, this.#peers)) {
+    for (const [change, found] of await takeInventory([...changes.keys()], this.#maps, this.#peers, this.#worker.slice)) {
+      await this.#worker.yieldIfDue();
       const job = changes.get(change);
       if (job === undefined) continue;
       if ("waitsFor" in found) job.waitsFor = found.waitsFor;
@@ -247,6 +249,7 @@ export class PartitionMigration {
   async *#steps(jobs: readonly Job[], kind: Kind): AsyncGenerator<Step, undefined> {
     for (const job of jobs) {
       for await (const step of this.#stepsOf(job)) {
+        await this.#worker.yieldIfDue();
         if (kindOf(job) !== kind) break;
         yield step;
       }
@@ -263,7 +266,7 @@ export class PartitionMigration {
       await this.#throttle.file(job.isRebuild || (job.verifies && job.change.joining.length === 0));
       yield { job, weight: 1, run: () => this.#copyFile(job, path) };
     }
-    const chunks = [...job.left.chunks.values()];
+    const chunks = job.left.chunks.values();
     for (let at = 0; at < chunks.length; ) {
       const { size, weight } = this.#nextGroup(job);
       const group = chunks.slice(at, at + size);

@@ -1,7 +1,8 @@
 /**
  * Keeps the chunks of this replica stored as the map wants. It surveys all of them, takes the next step with those that have one
  * (next-step.ts), and surveys again. So new puts, old data, lost disks and another code are all the same work, and nothing of it
- * has to survive a restart. The stripes with the fewest shards come first.
+ * has to survive a restart. The stripes with the fewest shards come first. If a survey finds more tasks than it can keep, the
+ * others are read from the index in portions, from a cursor, so that the work never waits for the next survey.
  *
  * Every replica has to record a stripe, but one is enough to send its shards. So the first replica that is up begins at once, and
  * the others a little later, each in a random order. In the same order, two of them would rebuild every shard together.
@@ -23,6 +24,7 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
+import { diskUsageOf } from "../health/disk-usage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkPages } from "../replica/store-pages.ts";
@@ -33,7 +35,7 @@ import type { StripeTiming } from "./stripe-timing.ts";
 /** Chunks that are worked on at a time. Each is in memory with its shards. */
 const STEPS_IN_FLIGHT = 4;
 /** The maximum number of tasks that a survey (a scan of all chunks) keeps. The most urgent ones are kept. */
-const TASKS_MAX = 50_000;
+export const TASKS_MAX = 10_000;
 /** A survey is followed by work or a pause that take this many times as long, so that surveys cost little. */
 const SURVEY_RATIO = 10;
 /** While clients are active, steps that only save space take this share of the time. */
@@ -100,12 +102,24 @@ interface Findings {
   readonly spares: number[];
   readonly waitsFor: Set<string>;
   tasks: Task[];
+  /** The ranks of the tasks that were not kept. */
+  readonly leftOut: Set<number>;
+}
+
+/** The work that the last survey could not keep. */
+interface Backlog {
+  /** The ranks that are left, the most urgent first, and how far the index was read for the first of them. */
+  readonly ranks: number[];
+  after: ChunkId;
+  /** Since when every survey has left a backlog, monotonic. */
+  readonly sinceMs: number;
 }
 
 export class StripeKeeper {
   readonly #parts: StripeKeeperParts;
   readonly worker: Worker;
   #tasks = new Map<ChunkId, Task>();
+  #backlog: Backlog | undefined;
   /**
    * A fingerprint of the last survey's inputs: map version, chunk changes and node states. If it changes, another survey is due.
    */
@@ -130,7 +144,7 @@ export class StripeKeeper {
       unit: "chunks",
       step: () => this.#round(),
       // Encoding frees space, so it does not yield to clients when the disk is nearly full.
-      busyShare: () => (parts.files.freeBytes() > parts.store.usage().bytes / 4 ? BUSY_SHARE : 1),
+      busyShare: () => (parts.files.freeBytes() > diskUsageOf(parts).usedBytes / 4 ? BUSY_SHARE : 1),
       hasClients: parts.hasTransfers,
       remaining: () => this.#tasks.size,
     });
@@ -143,6 +157,7 @@ export class StripeKeeper {
     if (!maps.map.storage && stripeRecords.isEmpty) {
       this.survey = undefined;
       this.#tasks.clear();
+      this.#backlog = undefined;
       return false;
     }
     const beganMs = runtime.clock.monotonicMs();
@@ -155,6 +170,7 @@ export class StripeKeeper {
       this.#notBeforeMs = beganMs + pauseMs;
       this.#workMs = Math.max(this.#parts.stripeTiming.workMsMin, pauseMs);
     }
+    await this.#refill();
     return await this.#work();
   }
 
@@ -168,8 +184,8 @@ export class StripeKeeper {
 
   /** Whether the disk has enough free space to turn stripes back into whole copies. */
   #hasRoomForCopies(): boolean {
-    const { files, store } = this.#parts;
-    return files.freeBytes() > roomToKeepBytes(store.usage().bytes);
+    const { freeBytes, usedBytes } = diskUsageOf(this.#parts);
+    return freeBytes > roomToKeepBytes(usedBytes);
   }
 
   // ---------------------------------------------------------------------------------------------------------- survey
@@ -177,18 +193,45 @@ export class StripeKeeper {
   async #survey(): Promise<void> {
     const situation = withCachedStates(this.#parts.stripeSteps.situation);
     const hasRoom = this.#hasRoomForCopies();
-    const counts = { ...NOTHING_COUNTED, mapVersion: situation.map.version };
-    const found: Findings = { counts, spares: [], waitsFor: new Set(), tasks: [] };
+    const found = nothingFound(situation);
     this.#dueMs = Number.POSITIVE_INFINITY;
     for await (const page of this.#pages()) {
       for (const row of page) this.#surveyChunk(row, situation, hasRoom, found);
-      if (found.tasks.length > 2 * TASKS_MAX) found.tasks = inOrder(found.tasks).slice(0, TASKS_MAX);
+      if (found.tasks.length > 2 * TASKS_MAX) keepMostUrgent(found);
     }
     if (this.worker.isStopped) return;
-    const { spares, tasks, waitsFor } = found;
-    this.#tasks = new Map(inOrder(tasks).map((task) => [task.chunk, task]));
+    keepMostUrgent(found);
+    const { counts, spares, tasks, waitsFor, leftOut } = found;
+    const sinceMs = this.#backlog?.sinceMs ?? this.#parts.runtime.clock.monotonicMs();
+    this.#backlog = leftOut.size === 0 ? undefined : { ranks: [...leftOut].sort((a, b) => a - b), after: "", sinceMs };
+    this.#tasks = new Map(tasks.map((task) => [task.chunk, task]));
     if (!tasks.some(({ failures }) => failures > 0)) this.#failure = "";
     this.survey = { ...counts, spares: Array.from(spares, (stripes = 0) => stripes), waitsFor: [...waitsFor].sort().join(", ") };
+  }
+
+  /**
+   * Reads the next portion of the backlog once all tasks have been tried. The most urgent of the unfinished ones stay, and the
+   * next survey finds the others again.
+   */
+  async #refill(): Promise<void> {
+    const backlog = this.#backlog;
+    if (!backlog?.ranks.length || this.#tasks.values().some(({ retryAtMs }) => retryAtMs === 0)) return;
+    const situation = withCachedStates(this.#parts.stripeSteps.situation);
+    const hasRoom = this.#hasRoomForCopies();
+    const fresh: Task[] = [];
+    for await (const page of this.#pages(backlog.after)) {
+      const found = nothingFound(situation);
+      for (const row of page) this.#surveyChunk(row, situation, hasRoom, found);
+      fresh.push(...found.tasks.filter(({ rank }) => rank === backlog.ranks[0]));
+      backlog.after = page.at(-1)?.chunk ?? backlog.after;
+      if (fresh.length >= TASKS_MAX) break;
+    }
+    if (fresh.length < TASKS_MAX) {
+      backlog.ranks.shift();
+      backlog.after = "";
+    }
+    const tasks = inOrder([...this.#tasks.values().take(TASKS_MAX), ...fresh]);
+    this.#tasks = new Map(tasks.map((task) => [task.chunk, task]));
   }
 
   /** Counts one chunk. If it has a next step, adds a task for that step, or records what the step waits for. */
@@ -225,9 +268,9 @@ export class StripeKeeper {
   }
 
   /** Pages of the chunk index, with one row for each chunk even if it has several owners. */
-  async *#pages(): AsyncGenerator<readonly ChunkRow[], undefined> {
+  async *#pages(after = ""): AsyncGenerator<readonly ChunkRow[], undefined> {
     let before: ChunkRow | undefined;
-    for await (const rows of chunkPages(this.#parts, { isStopped: () => this.worker.isStopped })) {
+    for await (const rows of chunkPages(this.#parts, { after, isStopped: () => this.worker.isStopped })) {
       yield rows.filter(({ chunk }, at) => chunk !== (rows[at - 1] ?? before)?.chunk);
       before = rows.at(-1);
     }
@@ -238,7 +281,9 @@ export class StripeKeeper {
     const { maps, runtime } = this.#parts;
     const isFirst = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).find(isUp) === maps.self;
     const known = this.#tasks.get(chunk);
-    const { sinceMs = runtime.clock.monotonicMs(), failures = 0, retryAtMs = 0 } = known?.step === step ? known : {};
+    // A task from the backlog has waited already. Otherwise each survey would begin its delay anew.
+    const foundMs = (isDelayed(step) ? this.#backlog?.sinceMs : undefined) ?? runtime.clock.monotonicMs();
+    const { sinceMs = foundMs, failures = 0, retryAtMs = 0 } = known?.step === step ? known : {};
     const isUrgent = spare !== undefined && step !== "move";
     const order = isFirst ? 0 : 1 + runtime.random.unit();
     return { chunk, step, rank: isUrgent ? spare - 100 : STEPS.indexOf(step), isFirst, order, sinceMs, failures, retryAtMs };
@@ -256,6 +301,7 @@ export class StripeKeeper {
       .filter((task) => this.#isDue(task, isYielding))
       .toArray();
     await forEachConcurrently(due, STEPS_IN_FLIGHT, async (task) => {
+      await this.worker.yieldIfDue();
       // Clients may have become active since the tasks were chosen.
       const isStillDue = clock.monotonicMs() < endMs && this.#isDue(task, this.worker.share < 1);
       if (isStillDue && !this.worker.isStopped) await this.#run(task);
@@ -265,7 +311,7 @@ export class StripeKeeper {
 
   #isDue({ step, isFirst, sinceMs, retryAtMs }: Task, isYielding: boolean): boolean {
     const { busyEncodeDelayMs, encodeDelayMs, headStartMs } = this.#parts.stripeTiming;
-    const delayMs = step !== "code" && step !== "check" ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
+    const delayMs = !isDelayed(step) ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
     const lagMs = isFirst || step === "drop-copy" || step === "restore-copy" ? 0 : headStartMs;
     return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, sinceMs + delayMs + lagMs);
   }
@@ -279,6 +325,7 @@ export class StripeKeeper {
     try {
       if (mayRun) await stripeSteps.take(chunk);
       this.worker.advance();
+      if (this.#isFinished(chunk)) this.#tasks.delete(chunk);
       // The step may have done nothing. If the next survey still finds it, it is tried again.
       task.retryAtMs = runtime.clock.monotonicMs() + stripeTiming.retryMsMin;
       // A check waits for the first replica, which may have a long backlog. So the pauses grow with the time that has passed.
@@ -298,6 +345,14 @@ export class StripeKeeper {
       await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(workedMs)));
     }
     await this.#keepToRate(step);
+  }
+
+  /** Whether the chunk has no step left that could be taken now. */
+  #isFinished(chunk: ChunkId): boolean {
+    const { chunks, stripeRecords, stripeSteps } = this.#parts;
+    const [row] = chunks.held(chunk);
+    const next = row && nextStep(stripeSteps.situation, chunk, row.sizeBytes, stripeRecords.of(chunk));
+    return next === undefined || next.waitMs > 0;
   }
 
   /** Pauses for the shards that were sent since the last pause. Only the operator's limit slows down a rebuild. */
@@ -347,6 +402,26 @@ function count(counts: Counts, spares: number[], sizeBytes: number, spare: numbe
   if (next?.step === "restore-copy") counts.restoringBytes += sizeBytes;
   if (spare < 0) counts.unreadable += 1;
   else spares[spare] = (spares[spare] ?? 0) + 1;
+}
+
+function nothingFound({ map }: ChunkState): Findings {
+  return {
+    counts: { ...NOTHING_COUNTED, mapVersion: map.version },
+    spares: [],
+    waitsFor: new Set(),
+    tasks: [],
+    leftOut: new Set(),
+  };
+}
+
+/** Whether the step waits for a while, because a new chunk may soon be deleted. */
+function isDelayed(step: Step): boolean {
+  return step === "code" || step === "check";
+}
+
+function keepMostUrgent(found: Findings): void {
+  found.tasks = inOrder(found.tasks);
+  for (const { rank } of found.tasks.splice(TASKS_MAX)) found.leftOut.add(rank);
 }
 
 function inOrder(tasks: readonly Task[]): Task[] {

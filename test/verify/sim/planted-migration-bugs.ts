@@ -30,7 +30,7 @@ export const MIGRATION_GUARD_BUGS: readonly UnitTestBug[] = [
     ["the scan precedes the barrier", "&& reachesIn(from, barrierNeed, adopters)", "", "barrier"],
     ["an old map counts as adopted", "if (map && !isNewerMap", "if (map || !isNewerMap", "not done"],
     ["too few replicas are scanned", "found.enough(change.from) ?", "true ?", "not done"],
-    ["a failed scan counts as complete", "return; } sort(", "} sort(", "not done"],
+    ["a failed scan counts as complete", "return; } for (const change", "} for (const change", "not done"],
     ["only the first page is migrated", "answer.scanned?.next ||", "", "not done"],
   ]),
   ...disabledGuards("src/datanode/migration/inventory-service.ts", "test/datanode/migration-guards.test.ts", [
