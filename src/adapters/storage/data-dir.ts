@@ -28,7 +28,8 @@ import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, write
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
-import { inspectDatabase, isDamage, lockFile, lostItsLog, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
+import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
+import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
 
 /** Up to this size, every start checks the whole database (about a second). A larger one is checked only after it was copied. */
@@ -319,13 +320,17 @@ function checkDatabase(path: string, { role }: Identity, key: SealingKey | undef
   const size = statSync(file, { throwIfNoEntry: false })?.size;
   const lost = LOST[role];
   if (size === undefined) throw unusable(path, `${DATABASE[role]} is missing: ${lost}`);
-  if (lostItsLog(file))
-    throw unusable(path, `${DATABASE[role]}-wal is missing, and with it data that was not in ${DATABASE[role]} yet: ${lost}`);
+  const lacksLog = lostItsLog(file);
+  if (lacksLog && !containsItsLog(file, key)) {
+    const name = DATABASE[role];
+    const ifCopied = `If nobody has deleted the log, but a program such as sqlite3 has opened ${name} since the crash, nothing is lost: delete ${name}-open, and start again`;
+    throw unusable(path, `${name}-wal is missing, and with it data that was not in ${name} yet: ${lost}. ${ifCopied}`);
+  }
   const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
   try {
     const setAsideLog = setAsideMismatchedLog(file, key, FORMAT[role]);
     if (setAsideLog !== undefined) return setAsideLog; // the whole database was checked for that
-    const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || wasCopied(path, LOCK), key);
+    const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || lacksLog || wasCopied(path, LOCK), key);
     refuseNewerFormat(file, format, FORMAT[role]);
     if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}`);
     return undefined;

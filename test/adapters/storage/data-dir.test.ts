@@ -15,7 +15,9 @@ import { join } from "node:path";
 import { type DataDir, openDataDir } from "../../../src/adapters/storage/data-dir.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import type { ServerRole } from "../../../src/adapters/storage/files/identity.ts";
-import { LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
+import { containsItsLog } from "../../../src/adapters/storage/sqlite/open-mark.ts";
+import { Database, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
@@ -252,4 +254,52 @@ test("a member that was shut down properly needs no write-ahead log", async () =
 test("a database of another disk is refused", async () => {
   const path = await member();
   expect(() => SqliteNodeStore.open(join(path, "node.db"), "00000000000000ff")).toThrow("belongs to disk abababababababab");
+});
+
+describe("after a crash, another program reads the database", () => {
+  /** Like every SQLite program, this copies the log into the database when it ends, and removes the log. */
+  function lookInto(path: string): void {
+    const connection = openConnection(join(path, "node.db"), {}, undefined);
+    connection.pragma("integrity_check");
+    connection.close();
+    expect(existsSync(join(path, "node.db-wal"))).toBe(false);
+  }
+
+  test("the DataNode starts with all its data", async () => {
+    const path = await member();
+    lookInto(path);
+    const directory = open(path);
+    const store = SqliteNodeStore.open(directory.file("node.db"), directory.identity.diskId);
+    expect(store.register("/a")).toBeDefined();
+    store.close();
+    directory.close();
+  });
+
+  test("the mark of an older release proves nothing, so the refusal names the way out", async () => {
+    const path = await member();
+    truncateSync(join(path, "node.db-open"));
+    lookInto(path);
+    expect(refusal(path).message).toContain("delete node.db-open");
+    rmSync(join(path, "node.db-open"));
+    open(path).close();
+  });
+
+  test("before and after checkpoints, a deleted log is noticed exactly if it had transactions", async () => {
+    const path = temporary();
+    const options = { synchronous: "NORMAL", pageBytes: 4096, migrations: ["CREATE TABLE t (n)"] } as const;
+    const database = Database.open(join(path, "node.db"), options);
+    const write = () => database.transaction(() => database.prepare("INSERT INTO t VALUES (1)").run(), 0);
+    const checkpoint = () => database.checkpoint();
+    for (const step of [() => database.settleLog(), write, write, checkpoint, write, checkpoint, write]) {
+      await step();
+      for (const isDeleted of [false, true]) {
+        const crashed = fresh();
+        cpSync(path, crashed, { recursive: true });
+        if (isDeleted) rmSync(join(crashed, "node.db-wal"));
+        lookInto(crashed);
+        expect(containsItsLog(join(crashed, "node.db"), undefined)).toBe(!isDeleted || step !== write);
+      }
+    }
+    database.close();
+  });
 });

@@ -1,7 +1,7 @@
 /** Looks into the database of a stopped DataNode, without changing it. */
 import { ACCESS_KEYS } from "../../../core/base/register-name.ts";
 import { type Connection, openConnection } from "../sqlite/driver.ts";
-import { lostItsLog } from "../sqlite/sqlite.ts";
+import { lostItsLog } from "../sqlite/open-mark.ts";
 
 /** Finds a register that a start or a set-up script would not write again: all but buckets, policies, leases and the root key. */
 const FIND_USED = `

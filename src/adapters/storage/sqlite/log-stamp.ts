@@ -38,24 +38,42 @@ export function readStamp(driver: Connection): LogStamp | undefined {
  * with a path at which the database has no log. This changes neither file.
  */
 export function hasMismatchedLog(path: string, key: SealingKey | undefined, verify: (alone: string) => void): boolean {
-  const alone = `${path}-alone`;
-  const removeAlone = (): void => {
-    for (const file of [`${alone}-wal`, `${alone}-shm`, alone]) if (existsSync(file)) rmSync(file);
-  };
-  removeAlone();
+  removeAlone(path);
   const logged = logFileBytes(path) === 0 ? undefined : ifReadable(() => stampAt(path, key));
   if (logged === undefined) return false;
   try {
-    const stored = ifReadable(() => {
-      linkSync(path, alone); // SQLite finds a log by the name of its database
-      return stampAt(alone, key);
-    });
+    const stored = linkAndReadStamp(path, key);
     if (stored === undefined || (logged.base <= stored.serial && stored.serial <= logged.serial)) return false;
-    verify(alone);
+    verify(aloneOf(path));
     return true;
   } finally {
-    removeAlone();
+    removeAlone(path);
   }
+}
+
+/** The stamp in the database file alone. This creates no log under the database's name, which would hide the loss of one. */
+export function stampWithoutLog(path: string, key: SealingKey | undefined): LogStamp | undefined {
+  removeAlone(path);
+  try {
+    return linkAndReadStamp(path, key);
+  } finally {
+    removeAlone(path);
+  }
+}
+
+/** SQLite finds a log by the name of its database, so a hard link with this name has none. */
+const aloneOf = (path: string): string => `${path}-alone`;
+
+function linkAndReadStamp(path: string, key: SealingKey | undefined): LogStamp | undefined {
+  return ifReadable(() => {
+    linkSync(path, aloneOf(path));
+    return stampAt(aloneOf(path), key);
+  });
+}
+
+function removeAlone(path: string): void {
+  const alone = aloneOf(path);
+  for (const file of [`${alone}-wal`, `${alone}-shm`, alone]) if (existsSync(file)) rmSync(file);
 }
 
 /** Errors are normal here: after a crash during a checkpoint, the database may be unreadable without its log. */

@@ -6,7 +6,7 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, renameSync, rmSync } from "node:fs";
+import { closeSync, fdatasync, fdatasyncSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -17,12 +17,12 @@ import { MIB } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
-import { isOutOfSpace } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
+import { OpenMark, unmarkOpen } from "./open-mark.ts";
 import { type PageFile, pageFileOf } from "./page-prefetcher.ts";
 
 /** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
@@ -163,6 +163,9 @@ export class Database {
   readonly copyGuard: CopyGuard;
   readonly #nowMs: () => number;
   #stamp: LogStamp;
+  #mark: OpenMark | undefined;
+  /** Whether the mark may match the database file alone, so that the next transaction has to change it. */
+  #isMarkDue = true;
   #stampsNext = false;
   #endsWithStamp = true;
   /** The time of the oldest transaction that is only in the log. */
@@ -262,10 +265,14 @@ export class Database {
       if (codeOf(failure) === "STORAGE_FULL") this.copyGuard.giveUp(LOW_DISK);
       throw failure;
     }
+    const beginsLog = stamp !== undefined && this.#isMarkDue;
     this.#stamp = stamp ?? this.#stamp;
     this.#endsWithStamp = stamp !== undefined;
     this.#stampsNext = false;
     this.#loggedAtMs ??= this.#nowMs();
+    if (!beginsLog) return;
+    this.#mark?.record(stamp.serial, { isDurable: true });
+    this.#isMarkDue = false;
   }
 
   /** Announces that a checkpoint follows the next transaction. That saves the checkpoint a transaction and a flush of its own. */
@@ -298,6 +305,8 @@ export class Database {
     this.#loggedAtMs = undefined;
     this.#stampsNext = true;
     this.#endsWithStamp = true;
+    this.#isMarkDue = true;
+    this.#mark?.record(this.#stamp.serial, { isDurable: false });
   }
 
   /** Makes a checkpoint in which SQLite flushes both files. */
@@ -365,7 +374,8 @@ export class Database {
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
     }
-    markOpen(this.path);
+    this.#mark ??= OpenMark.create(this.path);
+    this.#mark?.record(this.#stamp.serial, { isDurable: false });
     this.syncNow();
   }
 
@@ -531,6 +541,8 @@ export class Database {
       if (!isOperatingFailure(error)) throw error; // a database on a failing disk must be closed, too
     }
     this.copyGuard.close();
+    this.#mark?.close();
+    this.#mark = undefined;
     if (this.#driver.open) closeDriver(this.#driver, this.path);
     for (const file of [this.#log, this.#file]) if (file !== undefined) closeSync(file);
     this.#log = undefined;
@@ -552,32 +564,10 @@ export class Database {
   }
 }
 
-/** True if the log of a killed process was removed. The database still opens, but lacks the latest acknowledged data. */
-export function lostItsLog(path: string): boolean {
-  return existsSync(openMark(path)) && !existsSync(`${path}-wal`);
-}
-
-const openMark = (path: string) => `${path}-open`;
-
-/** Creates the marker file that says that the write-ahead log must exist. It is durable after the next directory flush. */
-function markOpen(path: string): void {
-  try {
-    closeSync(openSync(openMark(path), "a"));
-  } catch (error) {
-    if (!isOutOfSpace(error)) throw error; // without the mark, a lost log would not be noticed this time
-  }
-}
-
 /** SQLite copies the log into the database and removes it. The mark that the log must exist has to be gone by then. */
 function closeDriver(driver: Connection, path: string): void {
   unmarkOpen(path);
   driver.close();
-}
-
-function unmarkOpen(path: string): void {
-  if (!existsSync(openMark(path))) return;
-  rmSync(openMark(path));
-  syncDirectoryNow(dirname(path));
 }
 
 /**
