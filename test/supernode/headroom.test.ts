@@ -1,6 +1,6 @@
 /** The leader's replacements and moves leave room for clients, and do not double the copies of an absent machine. */
 import { expect, test } from "bun:test";
-import { checkRoom } from "../../src/cli/administration/room-check.ts";
+import { checkRoom, checkRoomForStorage, describeNeededDisks } from "../../src/cli/administration/room-check.ts";
 import { withHolders } from "../../src/core/cluster/capacity/holders.ts";
 import { shortagesOf } from "../../src/core/cluster/capacity/room.ts";
 import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/rebalance-plan.ts";
@@ -151,4 +151,29 @@ test("data that a cancelled drain has not deleted yet needs no room when it move
   settle();
   const map = withStanding(cluster.superNode.map, 8, Standing.MEMBER);
   expect(shortagesOf(map, map, (await status()).nodes.with(7, before[7]))).toEqual([]);
+});
+
+test("a change that fits says beforehand if it will purge, and a replacement says how large its disk must be", async () => {
+  const { cluster, held, status } = await machines(3, 0.5);
+  const reported = await status();
+  const map = { ...cluster.superNode.map, policy: { ...cluster.superNode.map.policy, autoPurge: true } };
+  /** With a copy on each of the six disks, this share of their space is in use. */
+  const clientAt = (share: number) => {
+    const freeBytes = (usedBytes: number) => FREE_BYTES_MIN + (1024 * PARTITION_BYTES) / share - usedBytes;
+    const nodes = reported.nodes.map((node) => ({ ...node, freeBytes: freeBytes(node.usedBytes) }));
+    const setStorage = async (after) => ({ after, chunkBytes: 1024 * PARTITION_BYTES });
+    return { map, status: async () => ({ ...reported, nodes }), setStorage };
+  };
+  const purging = async (check, share: number, change) => {
+    const named: string[] = [];
+    await check(clientAt(share), { warning: (_, { willPurge }) => named.push(...willPurge) }, change, { onlyWarn: false });
+    return named.length;
+  };
+  const sixCopies = () => ({ ...map, policy: { ...map.policy, n: 6 } });
+  expect([await purging(checkRoom, 0.87, sixCopies), await purging(checkRoom, 0.88, sixCopies)]).toEqual([0, 6]);
+  const coding = (share: number, dropCopiesAfterMs: number) =>
+    purging(checkRoomForStorage, share, { k: 4, m: 2, dropCopiesAfterMs });
+  expect([await coding(1, 1), await coding(1.4, 1), await coding(1.4, 0)]).toEqual([0, 6, 0]);
+  const [needed] = await describeNeededDisks(clientAt(0.5), [5]);
+  expect(held(5) / Number(/about ([\d.]+) GiB/.exec(needed)[1])).toBeCloseTo(7 / 8, 2);
 });

@@ -1,12 +1,23 @@
-/** Commands that move data check first whether it fits (cluster/room.ts). */
+/** Commands that move data check first whether it fits, and whether it will cost the trash (capacity/room.ts). */
+
 import { Option } from "clipanion";
 import type { Client } from "../../client/client.ts";
 import { QdfsError } from "../../core/base/errors.ts";
-import { nodeName } from "../../core/base/ids.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
-import { type Shortage, shortagesOf } from "../../core/cluster/capacity/room.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import { freeBytesToHold } from "../../core/cluster/capacity/headroom.ts";
+import { withHolders } from "../../core/cluster/capacity/holders.ts";
+import {
+  growthByMoves,
+  growthByRecoding,
+  purgingAfter,
+  type Shortage,
+  shareBytesOf,
+  shortagesOf,
+} from "../../core/cluster/capacity/room.ts";
+import { placeable } from "../../core/cluster/map/standing.ts";
+import type { ClusterMap, SetStorageRequest } from "../../core/wire/messages.ts";
 import type { Output } from "../output/output.ts";
 import { newestMap } from "./newest-map.ts";
 
@@ -32,17 +43,67 @@ export async function checkRoom(
 ): Promise<void> {
   const status = await client.status({ eventual: true });
   const map = await newestMap(client, status);
-  const shortages = shortagesOf(map, change(map), status.nodes);
-  if (shortages.length === 0) return;
+  const target = change(map);
+  const shortages = shortagesOf(map, target, status.nodes);
+  if (shortages.length === 0)
+    return warnOfPurging(output, purgingAfter(map, status.nodes, growthByMoves(map, target, status.nodes)));
   const before = new Map(shortagesOf(map, map, status.nodes).map(({ node, needBytes }) => [node, needBytes]));
   const isWorse = shortages.some(({ node, needBytes }) => needBytes > (before.get(node) ?? 0));
-  const more = shortages.length > DISKS_SHOWN_MAX ? `; and ${shortages.length - DISKS_SHOWN_MAX} more` : "";
-  const why = `there is not enough room: ${shortages.slice(0, DISKS_SHOWN_MAX).map(formatShortage).join("; ")}${more}`;
+  const why = `there is not enough room: ${formatShortages(shortages)}`;
   const noRoom = shortages.map(({ node }) => nodeName(node));
   const purging = map.policy.autoPurge ? `. ${PURGING}` : "";
   if (onlyWarn || !isWorse) return output.warning(`${why}. The rest waits until you ${MAKE_ROOM}${purging}`, { noRoom });
   const hint = `first ${MAKE_ROOM}. With --ignore-space, the cluster copies what fits, and then waits${purging}`;
   throw new QdfsError("STORAGE_FULL", `${why}. Nothing was changed`, { hint });
+}
+
+/** Warns if a change of the erasure code will cause automatic purging. @throws QdfsError like Client.setStorage */
+export async function checkRoomForStorage(
+  client: Client,
+  output: Pick<Output, "warning">,
+  wanted: SetStorageRequest,
+): Promise<void> {
+  const { after, chunkBytes, sizeBytes } = await client.setStorage({ ...wanted, dryRun: true });
+  const status = await client.status({ eventual: true });
+  const map = await newestMap(client, status);
+  const target = withHolders({ ...map, storage: after.k === 0 ? null : { ...after, holders: [] } });
+  warnOfPurging(output, purgingAfter(map, status.nodes, growthByRecoding(map, target, chunkBytes || sizeBytes)));
+}
+
+/** The size of a new disk is unknown until it has joined. So this says how large the replacements of these DataNodes must be. */
+export async function describeNeededDisks(client: Client, numbers: readonly NodeNumber[]): Promise<readonly string[]> {
+  const status = await client.status({ eventual: true });
+  const map = await newestMap(client, status);
+  if (!map.policy.autoPurge) return [];
+  return numbers.map((number) => {
+    const size = formatSize(freeBytesToHold(shareBytesOf(map, status.nodes, number)));
+    return `the new disk for ${nodeName(number)} needs about ${size} of free space. With less, the cluster will purge its trash and old versions`;
+  });
+}
+
+/** A recovery has no leader that knows the disks. It can only tell whether the survivors get more data, with `n` copies. */
+export function warnIfSurvivorsGrow(
+  output: Pick<Output, "notice">,
+  map: ClusterMap,
+  lost: readonly NodeNumber[],
+  n: number,
+): void {
+  const members = placeable(map);
+  const survivors = members.filter(({ number }) => !lost.includes(number));
+  const grows = Boolean(map.storage) || n / survivors.length > map.policy.n / members.length;
+  if (map.policy.autoPurge && lost.length > 0 && grows) output.notice(`the remaining disks will get more data. ${PURGING}`);
+}
+
+function warnOfPurging(output: Pick<Output, "warning">, shortages: readonly Shortage[]): void {
+  if (shortages.length === 0) return;
+  const what = `this will purge the oldest deleted files and old versions to make room: ${formatShortages(shortages)}`;
+  const advice = `To keep them, add a disk (${ADDING_GUIDE}), or restart with --auto-purge off`;
+  output.warning(`${what}. ${advice}`, { willPurge: shortages.map(({ node }) => nodeName(node)) });
+}
+
+function formatShortages(shortages: readonly Shortage[]): string {
+  const more = shortages.length > DISKS_SHOWN_MAX ? `; and ${shortages.length - DISKS_SHOWN_MAX} more` : "";
+  return `${shortages.slice(0, DISKS_SHOWN_MAX).map(formatShortage).join("; ")}${more}`;
 }
 
 function formatShortage({ node, needBytes, roomBytes }: Shortage): string {

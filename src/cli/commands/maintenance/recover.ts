@@ -20,6 +20,7 @@ import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { warnIfSurvivorsGrow } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
@@ -72,6 +73,7 @@ export class RecoverCommand extends ClientCommand {
       const { n } = plan.quorum;
       const row = { dryRun: this.dryRun, lost, n, losingPartitions: plan.losing, partitionsShortOfShards: plan.losingShards };
       const words = lost.length === 0 ? "no server is left to give up" : formatPlan(plan, lost, observations.map);
+      warnIfSurvivorsGrow(output, observations.map, plan.lostNodes, n);
       if (this.dryRun) {
         output.row({ ...row, state: "planned" }, words);
         return Exit.DONE;

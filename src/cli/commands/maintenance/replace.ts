@@ -22,7 +22,7 @@ import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
 import { formatLoss, formatRebuilt, lackingFields, REPAIR_PROGRESS } from "../../administration/leave.ts";
-import { checkRoom } from "../../administration/room-check.ts";
+import { checkRoom, describeNeededDisks } from "../../administration/room-check.ts";
 import { waitForRebuild } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
@@ -87,6 +87,7 @@ export class ReplaceCommand extends ClientCommand {
       const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
       const plan =
         failed.length === 0 ? `nothing of ${andList(names)} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
+      for (const line of await describeNeededDisks(client, nodes)) output.notice(line);
       if (dryRun) {
         output.row({ ...row, state: "planned" }, plan);
         return Exit.DONE;

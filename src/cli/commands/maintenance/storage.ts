@@ -16,6 +16,7 @@ import {
 } from "../../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
 import { newestMap } from "../../administration/newest-map.ts";
+import { checkRoomForStorage } from "../../administration/room-check.ts";
 import { STORAGE_PROGRESS, setStorage } from "../../administration/storage.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -117,7 +118,10 @@ class StorageSetCommand extends ClientCommand {
     if (this.dryRun && this.untilDone)
       throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
     const wanted = storageOf(this.words.join(" "), this);
-    await this.withClient((client) => (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted)));
+    await this.withClient(async (client) => {
+      await checkRoomForStorage(client, output, wanted);
+      await (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted));
+    });
     return Exit.DONE;
   }
 

@@ -38,6 +38,11 @@ export function purgeBelowBytes(usableBytes: number): number {
   return Math.max(usableBytes / 8, Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES));
 }
 
+/** The free space that an empty disk needs in order to hold this much without automatic purging. It inverts `purgeBelowBytes`. */
+export function freeBytesToHold(sizeBytes: number): number {
+  return Math.ceil(FREE_BYTES_MIN + sizeBytes + Math.max(sizeBytes / 7, Math.min(sizeBytes / 3, 2 * LOW_SPACE_BYTES)));
+}
+
 /** The bytes that fit before the headroom begins; negative inside it. Other programs' files on the disk do not count as space. */
 export function spareBytes({ usedBytes, freeBytes }: DiskUsage, headroom: number): number {
   const writableBytes = freeBytes - FREE_BYTES_MIN;

@@ -7,12 +7,14 @@
 import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { NodeNumber } from "../../base/ids.ts";
-import type { ClusterMap, NodeStatus } from "../../wire/messages.ts";
+import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/messages.ts";
+import { replicasFor } from "../map/placement.ts";
 import { movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
-import { deadOf } from "../map/standing.ts";
+import { deadOf, placeable } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
-import { bytesOnDisk, logicalBytesOf, MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
+import { bytesBeforePurging, bytesOnDisk, logicalBytesOf, MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
 import { withHolders } from "./holders.ts";
+import { isSameCode } from "./storage.ts";
 import { fileSystemOf } from "./total-space.ts";
 
 export type DiskReport = Pick<
@@ -26,6 +28,9 @@ export interface Shortage {
   readonly needBytes: number;
   readonly roomBytes: number;
 }
+
+/** How much data a change adds to a DataNode, before compression. */
+export type Growth = (report: DiskReport) => number;
 
 /** DataNodes on one file system measure its free space at different moments, so their reports may differ by this share. */
 const SAME_DISK_TOLERANCE = 0.01;
@@ -55,30 +60,98 @@ export function averagePartitionBytes(
 
 /** The DataNodes that would reach their headroom before the data of `map` is where `target` places it. */
 export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): readonly Shortage[] {
+  const headroom = deadOf(target).size > 0 ? REPAIR_HEADROOM : MOVE_HEADROOM;
+  return exceeding(map, reports, growthByMoves(map, target, reports), (report) => spareBytes(report, headroom));
+}
+
+/** The DataNodes that this growth would bring to automatic purging. */
+export function purgingAfter(map: ClusterMap, reports: readonly DiskReport[], growth: Growth): readonly Shortage[] {
+  return map.policy.autoPurge ? exceeding(map, reports, growth, (report) => bytesBeforePurging(report, 0)) : [];
+}
+
+/** The size of the data that a DataNode gets if it takes the place of this one. */
+export function shareBytesOf(map: ClusterMap, reports: readonly DiskReport[], number: NodeNumber): number {
+  const nodes = map.nodes.map((node) =>
+    node.number === number ? { ...node, standing: Standing.MEMBER, state: NodeState.UP, held: false, vacated: "" } : node,
+  );
+  const target = withHolders({ ...map, nodes });
+  const { partitionBytes, placeBytes } = unitSizes(map, reports);
+  const members = placeable(target);
+  const copies = Math.min(map.policy.n, members.length);
+  const partitions = map.partitions.filter((_, partition) => replicasFor(members, partition, copies).includes(number));
+  const places = target.storage?.holders.filter((holder) => holder === number) ?? [];
+  return partitions.length * partitionBytes + places.length * placeBytes;
+}
+
+/**
+ * The most that a change of the erasure code adds, for chunks of `chunkBytes` in total. Chunks of another code become copies first,
+ * and new shards lie beside the copies until those are dropped.
+ */
+export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes: number): Growth {
+  const [from, to] = [map.storage, target.storage];
+  if (from && isSameCode(from, to)) return () => 0;
+  const replicas = counter(map.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
+  const places = counter(to?.holders ?? []);
+  const partitionBytes = chunkBytes / Math.max(1, map.partitions.length);
+  return (report) => {
+    const copyBytes = replicas(report) * partitionBytes;
+    const shardBytes = to ? (places(report) * partitionBytes) / to.k : 0;
+    const keptBytes = to?.dropCopiesAfterMs === 0 ? 0 : copyBytes;
+    return keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
+  };
+}
+
+function reporting(map: ClusterMap, reports: readonly DiskReport[]): readonly DiskReport[] {
   const up = upIn(map);
-  const known = reports.filter(({ node, usedBytes, freeBytes }) => up.has(node.number) && usedBytes + freeBytes > 0);
-  const held = new Map(known.map((report) => [report.node.number, logicalBytesOf(report) - (report.shardBytes ?? 0)]));
-  const partitionBytes = averagePartitionBytes(map, (node) => held.get(node));
+  return reports.filter(({ node, usedBytes, freeBytes }) => up.has(node.number) && usedBytes + freeBytes > 0);
+}
+
+/** The size of a DataNode's data without its shards. */
+function heldBytesOf(report: DiskReport): number {
+  return logicalBytesOf(report) - (report.shardBytes ?? 0);
+}
+
+/** The average size of one replica of a partition, and of its shards at one position. */
+function unitSizes(map: ClusterMap, reports: readonly DiskReport[]): Readonly<Record<"partitionBytes" | "placeBytes", number>> {
+  const known = reporting(map, reports);
+  const held = new Map(known.map((report) => [report.node.number, heldBytesOf(report)]));
+  const places = sumBy(known, counter(map.storage?.holders ?? []));
+  return {
+    partitionBytes: averagePartitionBytes(map, (node) => held.get(node)),
+    placeBytes: sumBy(known, ({ shardBytes = 0 }) => shardBytes) / Math.max(1, places),
+  };
+}
+
+/** What the moves add that bring the data of `map` to where `target` places it. */
+export function growthByMoves(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): Growth {
+  const { partitionBytes, placeBytes } = unitSizes(map, reports);
   const ended = withChangesEnded(target);
   const moves = movesOf(ended);
   const arriving = counter(moves.flatMap(({ to }) => to.nodes));
   const leaving = counter(moves.flatMap(({ partition }) => ended.partitions[partition]?.sets[0]?.nodes ?? []));
   const placesNow = counter(map.storage?.holders ?? []);
   const placesThen = counter(withHolders(target, map).storage?.holders ?? []);
-  const placeBytes = sumBy(known, ({ shardBytes = 0 }) => shardBytes) / Math.max(1, sumBy(known, placesNow));
-  const headroom = deadOf(target).size > 0 ? REPAIR_HEADROOM : MOVE_HEADROOM;
   const assigned = counter(ended.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
-  const growthOf = (report: DiskReport): number => {
+  return (report) => {
     // What a DataNode holds beyond its share may be left from earlier moves, and is then reused or deleted.
-    const surplusBytes = Math.max(0, (held.get(report.node.number) ?? 0) - assigned(report) * partitionBytes);
+    const surplusBytes = Math.max(0, heldBytesOf(report) - assigned(report) * partitionBytes);
     const shardBytes = (placesThen(report) - placesNow(report)) * placeBytes;
-    return bytesOnDisk(report, (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes);
+    return (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes;
   };
-  return byDisk(known).flatMap((disk) =>
+}
+
+function exceeding(
+  map: ClusterMap,
+  reports: readonly DiskReport[],
+  growth: Growth,
+  roomOf: (report: DiskReport) => number,
+): readonly Shortage[] {
+  const growthOf = (report: DiskReport): number => bytesOnDisk(report, growth(report));
+  return byDisk(reporting(map, reports)).flatMap((disk) =>
     disk.flatMap((report) => {
       // A move within one file system frees as much as it takes. Sharing is only a guess, so it never adds to the need.
       const needBytes = Math.round(Math.min(growthOf(report), sumBy(disk, growthOf)));
-      const roomBytes = Math.max(0, Math.floor(spareBytes(report, headroom)));
+      const roomBytes = Math.max(0, Math.floor(roomOf(report)));
       return needBytes > roomBytes ? [{ node: report.node.number, needBytes, roomBytes }] : [];
     }),
   );
