@@ -38,6 +38,7 @@ import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { reportMissingContent } from "./chunks/missing-content.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
+import { sampleChunkFiles } from "./repair/file-sample.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import { bucketNames } from "./replica/bucket-names.ts";
 import type { Reply } from "./replica/commit-batch.ts";
@@ -93,6 +94,11 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   /** Names the files whose content a restored directory lacks. */
   reportMissingContent(): Promise<void> {
     return reportMissingContent(this.#parts);
+  }
+
+  /** Checks in the background that the chunk files are still there. Call it after `start`. */
+  sampleChunkFiles(): void {
+    sampleChunkFiles(this.#parts, this.repairs.scrub);
   }
 
   /** Starts heartbeats, housekeeping and catching up. */

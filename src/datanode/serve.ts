@@ -211,13 +211,15 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     await node.open();
     await node.adopt(admission);
     await node.enter();
-    if (isRestored && admission.nodes.length === 1) await node.reportMissingContent();
+    const checksAllFiles = isRestored && admission.nodes.length === 1;
+    if (checksAllFiles) await node.reportMissingContent();
     dataDir.saveFingerprint();
     const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
     timeMs = () => node.timeMs();
     late.serve(node);
     grpc.setServing(true);
     node.start();
+    if (!checksAllFiles) node.sampleChunkFiles();
     return {
       id: nodeName(dataDir.identity.node),
       clusterId: admission.clusterId,
