@@ -113,3 +113,46 @@ test("a command that waits for a chunk with too few shards names its file", asyn
     /1 shard .* left\n {2}cannot be read: 1 chunk.*\n {2}\/films\/a b\n.*qdfs rm '\/films\/a b'/,
   );
 });
+
+test.concurrent.each([
+  ["its holders are only slow", { unanswered: 1 }],
+  ["it was counted before the newest map", { current: false }],
+  ["its shards are back after the search", {}],
+])("nobody is told to purge a chunk with too few shards if %s", async (_, report) => {
+  const output = new Output({ json: false, quiet: true, verbose: false });
+  const notice = spyOn(output, "notice");
+  const stuck = { ...draining(1), storage: { ...REPORTED, unreadable: 1, ...report } };
+  const fewShards = Object.keys(report).length > 0 ? ["/a"] : [];
+  const answers = [stuck];
+  const client = {
+    status: async () => answers.shift() ?? draining(0),
+    examine: async () => ({ files: { fewShards, isAll: true } }),
+  };
+  await waitFor(client, output, drained(4), leaveProgress(4));
+  expect(notice.mock.calls.join()).not.toContain("purge");
+});
+
+/** Waits for a drain that takes ten minutes, unless the command gives up. Resolves with the error, and the minutes. */
+async function longDrain(statusAt: (nowMs: number) => object) {
+  const runtime = new FakeRuntime();
+  const [running, done, beganMs] = [draining(1), draining(0), runtime.clock.monotonicMs()];
+  const elapsedMs = () => runtime.clock.monotonicMs() - beganMs;
+  const status = async () => (elapsedMs() < 600_000 ? { ...running, ...statusAt(elapsedMs()) } : done);
+  const waiting = untilReached(drained(4), { status, runtime, onProgress: () => {}, onTrouble: () => {} });
+  const { exit, message } = await runtime.until(waiting, 700_000).catch((error) => error);
+  return { exit, message, minutes: Math.round(elapsedMs() / 60_000) };
+}
+
+test.each([
+  ["dn-2 is not up", { rebalance: { moving: 0, waitsFor: ["dn-2 is not up"] } }],
+  ["shards wait for dn-2", { storage: { ...REPORTED, collectingWaitsFor: [2] } }],
+  ["no SuperNode leads", LEADERLESS],
+])("a drain that makes no progress fails with the reason: %s", async (reason, status) => {
+  expect(await longDrain(() => status)).toEqual({ exit: 5, message: expect.stringContaining(reason), minutes: 2 });
+});
+
+test("a drain is awaited while other partitions make progress, and while nothing holds it up", async () => {
+  const slow = (nowMs) => ({ rebalance: { moving: 2, chunks: Math.floor(nowMs / 100_000), waitsFor: ["dn-2 is not up"] } });
+  expect(await longDrain(slow)).toEqual({ minutes: 10 });
+  expect(await longDrain(() => ({ rebalance: { moving: 2, waitsFor: [] } }))).toEqual({ minutes: 10 });
+});

@@ -19,7 +19,7 @@ import type { Violations } from "./violation.ts";
 /** After these, a SuperNode may have to recover its map, or may know an older one. */
 const MAP_LOSSES: readonly FaultKind[] = ["supernode-loss", "supernode-copy", "supernode-older"];
 /** These change stored bytes, lose them, or store wrong ones. */
-const DAMAGES: readonly FaultKind[] = ["bit-flip", "row-loss", "shard-loss", "lying-writer"];
+const DAMAGES: readonly FaultKind[] = ["bit-flip", "row-loss", "shard-loss", "lying-writer", "last-copy"];
 /** How often, and when, an operator checks whether a new SuperNode knows of earlier steps. */
 const LOOKS = 4;
 const LOOK_MS = 1_000;

@@ -13,6 +13,9 @@ import type { Trace } from "./trace.ts";
 
 /** Maximum number of DataNodes that join in one run. */
 const JOINS_MAX = 3;
+/** The number of bits that flip before N is lowered, and the choices with which `anyQuorum` gives one copy. */
+const FLIPS = 16;
+const ONE_COPY: PlannedFault["choices"] = [0, 0, 0, 1];
 
 export class MemberFaults {
   readonly #cluster: SimCluster;
@@ -21,6 +24,7 @@ export class MemberFaults {
   readonly #departures: Departures;
   readonly #disks: DiskFaults;
   joins = 0;
+  #hasLowered = false;
 
   constructor(cluster: SimCluster, trace: Trace, processes: ProcessFaults, departures: Departures, disks: DiskFaults) {
     this.#cluster = cluster;
@@ -50,6 +54,7 @@ export class MemberFaults {
       this.#setQuorum(choices);
       return undefined;
     },
+    "last-copy": (fault) => this.#damageAndKeepOneCopy(fault),
     rift: (fault) => openRift(this.#cluster, fault, () => this.#setQuorum(MAJORITY)),
     exile: (fault) => exile(this.#cluster, fault, () => this.#setQuorum(MAJORITY)),
   } satisfies Readonly<Record<string, Inject>>;
@@ -65,6 +70,16 @@ export class MemberFaults {
       ({ partitions }) => this.#trace.event(`the quorum is to be n=${n} w=${w} r=${r}: ${partitions} partitions change`),
       (error) => this.#trace.event(`n=${n} w=${w} r=${r} is refused: ${messageOf(error)}`),
     );
+  }
+
+  /** This happens once in a run, because a copy that is damaged after its verification may be the last one (P65). */
+  #damageAndKeepOneCopy(fault: PlannedFault): undefined {
+    if (this.#hasLowered) return undefined;
+    this.#hasLowered = true;
+    for (let flip = 0; flip < FLIPS; flip += 1)
+      this.#disks.inject["bit-flip"]({ ...fault, choices: [fault.choices[0], flip / FLIPS, flip / FLIPS, 0] });
+    this.#setQuorum(ONE_COPY);
+    return undefined;
   }
 
   #dieForGood(host: DataHost, sayAfterMs: number): undefined {

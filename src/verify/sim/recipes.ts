@@ -59,6 +59,7 @@ const FAULT_KINDS = [
   "majority-loss",
   "wrong-clock",
   "vm-pause",
+  "last-copy",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -721,6 +722,18 @@ export const RECIPES: readonly Recipe[] = [
     pacesMs: [15, 40, 100],
     filesMax: 3,
     spare: [0, 2],
+  },
+  {
+    ...BASE,
+    name: "last-copy",
+    summary: "many bits flip on one disk just before N is lowered to 1, with crashes and full disks",
+    weights: { "last-copy": 3, crash: 1, "death-at-await": 1, "full-disk": 1, "supernode-crash": 1 },
+    faults: [2, 5],
+    operations: 40,
+    filesMax: 8,
+    chunkedShare: 0.6,
+    spare: [0, 1],
+    quorum: { n: 2, w: 2, r: 1 },
   },
 ];
 

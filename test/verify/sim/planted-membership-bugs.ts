@@ -27,6 +27,13 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     seed: 31,
   },
   {
+    name: "staying-copy-not-read",
+    wrong: "a replica that stays confirms its copy from the index, and the intact copy is given up (P65)",
+    edits: [{ file: "src/datanode/migration/backfill.ts", find: "if (!needsRead) return taken;", replace: "return taken;" }],
+    recipe: "last-copy",
+    seed: 1,
+  },
+  {
     name: "accepted-after-adoption",
     wrong: "an accept that waited is carried out although a newer configuration has been adopted meanwhile (P5)",
     edits: [

@@ -24,6 +24,7 @@ import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
+import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
 
 export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
@@ -619,4 +620,5 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...PURGE_GUARD_BUGS,
   ...LOW_DISK_GUARD_BUGS,
   ...MIGRATION_GUARD_BUGS,
+  ...VERIFICATION_BUGS,
 ];
