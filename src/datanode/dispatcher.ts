@@ -307,7 +307,13 @@ export class Dispatcher {
       },
       map: { run: (asked, reply) => this.#answerLater(parts.mapRefresh.answer(asked), (map) => reply({ map }), reply) },
       rescan: { run: ({ of }, reply) => reply({ rescanned: parts.migration.order(of) }) },
-      scan: { run: (scan, reply) => parts.inventory.answer(scan, reply) },
+      scan: {
+        run: (scan, reply) => {
+          if (!scan.naming?.length) return parts.inventory.answer(scan, reply);
+          const found = parts.garbage.strays.search(scan, () => parts.inventory.checked(scan.of));
+          this.#answerLater(found, (scanned) => reply({ scanned }), reply);
+        },
+      },
       complete: {
         run: (complete, reply, { configuration }) =>
           this.#answerLater(backfill.complete(complete, configuration), (completed) => reply({ completed }), reply),

@@ -5,7 +5,8 @@
  * (reclaim-service.ts). Chunks are deleted by P22.
  */
 
-import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
@@ -24,15 +25,18 @@ import {
 import type { Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { diskUsageOf } from "../health/disk-usage.ts";
-import { type Candidate, CandidateScan, isStored, type ScanParts, type Target } from "./candidate-scan.ts";
+import { CandidateList } from "./candidate-list.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
+import { type Candidate, isStored, type ScanParts, type Target } from "./file-candidates.ts";
+import { FILES_AT_ONCE } from "./file-window.ts";
 import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
 import { Obstacles } from "./obstacles.ts";
 import { COLLECT_MS, PurgedSpace } from "./purged-space.ts";
 import { UndeliveredChanges } from "./undelivered.ts";
 
 const BATCH_MAX = 256;
-const PURGES_AT_ONCE = 16;
+/** How long a round waits for the search for dropped chunks. In a large store, that search goes on in the background. */
+const DROPPED_WAIT_MS = 500;
 /** How long a chunk waits for a scan if the previous scan has found nothing, and how many waiting chunks are remembered. */
 const SCAN_WAIT = { msMax: 5_000, chunksMax: 4_096 };
 const PAUSE_AFTER_FAILURE_MS = 1_000;
@@ -50,11 +54,24 @@ export interface AutoPurgeParts extends ScanParts {
   readonly files: ChunkFiles;
 }
 
+/** When a scan has ended (monotonic), and how long it took. */
+interface Timing {
+  readonly endedMs: number;
+  readonly tookMs: number;
+}
+
 export class AutoPurge {
   readonly #parts: AutoPurgeParts;
   readonly #worker: Worker;
   readonly #dropped: DroppedChunks;
-  /** What is left of the last scan, oldest first. */
+  /** The last search for dropped chunks. */
+  #droppedScan = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  readonly #large: CandidateList;
+  readonly #small: CandidateList;
+  /** The last scan that has begun with the oldest versions. */
+  #restart = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  #isInRound = false;
+  /** Both lists together, oldest first. */
   #candidates: Candidate[] = [];
   readonly #purged: PurgedSpace;
   readonly #obstacles: Obstacles;
@@ -78,8 +95,16 @@ export class AutoPurge {
     this.#dropped = new DroppedChunks(parts);
     this.#purged = new PurgedSpace(parts);
     this.#obstacles = new Obstacles(parts);
-    const step = async (): Promise<boolean> => (await this.#round().catch((error) => this.#worker.recordOrThrow(error))) ?? false;
-    this.#worker = parts.workers.add({ name: "auto-purge", unit: "versions", step });
+    this.#worker = parts.workers.add({ name: "auto-purge", unit: "versions", step: () => this.#step() });
+    this.#large = new CandidateList(parts, this.#worker, this.#obstacles, "chunked");
+    this.#small = new CandidateList(parts, this.#worker, this.#obstacles, "inline");
+  }
+
+  async #step(): Promise<boolean> {
+    this.#isInRound = true;
+    const hasMore = await this.#round().catch((error) => this.#worker.recordOrThrow(error));
+    this.#isInRound = false;
+    return hasMore ?? false;
   }
 
   /** Called with each periodic check of the disk. */
@@ -89,7 +114,7 @@ export class AutoPurge {
   }
 
   #wake(): void {
-    if (this.#parts.maps.map.policy.autoPurge && !this.#worker.isRunning) this.#worker.wake();
+    if (this.#parts.maps.map.policy.autoPurge && !this.#isInRound) this.#worker.wake();
   }
 
   /** How far back deleted and replaced data is complete, if purges for this disk have made that less than the setting; or 0. */
@@ -121,10 +146,15 @@ export class AutoPurge {
     yield* release.sizesFreedBy(limitMs);
     if (!this.#isLowOnBytes && !this.#isLowOnInodes) return; // no further candidate will be purged
     const takesSmall = this.#isLowOnBytes && !store.needsRewrite();
+    let isUnderWay = this.#scan.hasPurged;
     for (const candidate of this.#candidates) {
       const isSoon = candidate.sample === undefined ? takesSmall : candidate.dueMs <= limitMs;
-      if (isSoon && !this.#obstacles.blocks(candidate)) yield candidate.sizeBytes;
+      if (!isSoon || this.#obstacles.blocks(candidate)) continue;
+      isUnderWay = true;
+      yield candidate.sizeBytes;
     }
+    // The lists are only the beginning of a trash of unknown size.
+    if (isUnderWay && (this.#large.hasMore || (takesSmall && this.#small.hasMore))) yield Number.POSITIVE_INFINITY;
   }
 
   /** Whether a chunk should wait for space, or for a scan that may find some. It waits for only one scan that finds nothing. */
@@ -200,11 +230,14 @@ export class AutoPurge {
     return this.#wasFull || this.#hasWaitingWriter || spareBytes < tightBytes;
   }
 
-  #hasRested({ msMin, factor }: typeof REST): boolean {
-    return this.#nowMs >= this.#scan.endedMs + Math.max(msMin, factor * this.#scan.tookMs);
+  #hasRested({ msMin, factor }: typeof REST, { endedMs, tookMs }: Timing = this.#scan): boolean {
+    return this.#nowMs >= endedMs + Math.max(msMin, factor * tookMs);
   }
 
-  /** How much has to be purged, beyond what is already being freed. */
+  /**
+   * How much has to be purged, beyond what is already being freed. Candidates count with their size before compression. If they
+   * free less, the next round takes more; an average ratio would purge too much of a trash that does not compress.
+   */
   #missing(): { readonly bytes: number; readonly inodes: number } {
     const counted = this.#purged.counted({ isTight: this.#isTight });
     return { bytes: this.#missingBytes(counted), inodes: this.#missingInodes(counted) };
@@ -243,6 +276,7 @@ export class AutoPurge {
     }
     if (await this.#releaseDropped()) return true;
     if (this.#isScanDue) await this.#findCandidates();
+    if (this.#purged.isFull) return false;
     if (this.#isScanOutdated || (this.#missedNodes !== undefined && this.#waitsForObstacle())) return false;
     const batch = this.#nextBatch();
     if (batch.length === 0) return false;
@@ -257,7 +291,16 @@ export class AutoPurge {
 
   get #isScanDue(): boolean {
     const isUsedUp = this.#scan.hasPurged && this.#candidates.length === 0;
-    return isUsedUp || this.#isScanOutdated || this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST);
+    return (
+      isUsedUp ||
+      this.#drainedLists.length > 0 ||
+      this.#isScanOutdated ||
+      this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST)
+    );
+  }
+
+  get #drainedLists(): CandidateList[] {
+    return [this.#large, this.#small].filter((list) => list.isDrained);
   }
 
   /** Whether a DataNode is back without which the last scan may have missed the oldest candidates. */
@@ -306,33 +349,63 @@ export class AutoPurge {
     return answers.some((answer) => answer?.reclaimed?.count);
   }
 
+  /** Extends the lists that are drained. Now and then it begins again, because an older version may have become purgeable. */
   async #findCandidates(): Promise<void> {
-    const { store } = this.#parts;
     const beganMs = this.#nowMs;
     const doubtful = this.#doubtfulNodes();
-    const [large, small] = [new CandidateScan(this.#parts, this.#worker), new CandidateScan(this.#parts, this.#worker)];
-    const databaseBytes = databaseBytesOf(store);
-    const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
+    const drained = this.#isScanOutdated || this.#hasRested(REST, this.#restart) ? [] : this.#drainedLists;
     try {
-      this.#dropped.beginScan({ isFull: this.#wasFull || this.#hasWaitingWriter });
-      await large.chunks(this.#dropped);
-      await large.shards();
-      const lacksOnlyInodes = this.#isLowOnInodes && !this.#isLowOnBytes;
-      if (!lacksOnlyInodes && databaseBytes >= smallBytesMin) await small.smallFiles();
-      const found = [...large.candidates, ...(small.totalBytes >= smallBytesMin ? small.candidates : [])];
-      this.#candidates = found.sort((a, b) => a.replacedAtMs - b.replacedAtMs);
-      this.#missedNodes = large.isComplete && small.isComplete ? undefined : [...doubtful, ...this.#doubtfulNodes()];
+      let isComplete = drained.length === 0 ? await this.#restartLists() : this.#missedNodes === undefined;
+      for (const list of drained) isComplete = (await list.extend()).isComplete && isComplete;
+      this.#missedNodes = isComplete ? undefined : [...doubtful, ...this.#doubtfulNodes()];
+      await this.#scanDropped();
+      await this.#worker.pause(1); // a waiting chunk tells by the clock that a scan has ended since it arrived
     } finally {
-      this.#dropped.endScan();
+      this.#mergeLists();
       this.#searchedMs = this.#nowMs;
-      const canShrink = databaseBytes - small.totalBytes < FREE_BYTES_MIN / 2;
-      this.#scan = { endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs, hasPurged: false, canShrink };
+      this.#scan = { ...this.#scan, endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs, hasPurged: false };
+      if (drained.length === 0) this.#restart = this.#scan;
       this.#hasWaitingWriter = false;
     }
   }
 
+  /** Returns false if older candidates may be missing. */
+  async #restartLists(): Promise<boolean> {
+    const { store, trashIndex } = this.#parts;
+    const databaseBytes = databaseBytesOf(store);
+    const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
+    const large = await this.#large.restart();
+    const lacksOnlyInodes = this.#isLowOnInodes && !this.#isLowOnBytes;
+    const small = !lacksOnlyInodes && databaseBytes >= smallBytesMin ? await this.#small.restart() : undefined;
+    const smallBytes = small === undefined ? 0 : Math.max(small.foundBytes, this.#small.hasMore ? trashIndex.inlineBytes : 0);
+    if (smallBytes < smallBytesMin) this.#small.clear();
+    this.#scan.canShrink = databaseBytes - smallBytes < FREE_BYTES_MIN / 2;
+    return large.isComplete && small?.isComplete !== false;
+  }
+
+  #mergeLists(): void {
+    this.#candidates = [...this.#large.candidates, ...this.#small.candidates].sort((a, b) => a.replacedAtMs - b.replacedAtMs);
+  }
+
+  /** This search reads the whole chunk index, so purging does not wait for its end. */
+  async #scanDropped(): Promise<void> {
+    const { hasMore } = this.#large;
+    const rest = this.#hasWaitingWriter && !hasMore ? REST_WHILE_WRITES_WAIT : REST;
+    if (!this.#hasRested(rest, this.#droppedScan)) return;
+    const beganMs = this.#nowMs;
+    this.#droppedScan = { endedMs: Number.POSITIVE_INFINITY, tookMs: 0 };
+    const scan = this.#dropped
+      .scan(this.#worker, { isFull: this.#wasFull || this.#hasWaitingWriter })
+      .catch((error) => this.#worker.recordOrThrow(error))
+      .finally(() => {
+        this.#droppedScan = { endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs };
+      });
+    this.#worker.track(scan);
+    if (!hasMore) await withTimeout(this.#parts.runtime.timers, DROPPED_WAIT_MS, scan);
+  }
+
   /**
-   * Scanning small files is slow, so while there is room they are purged only if they take more space than this. A database that
+   * Each small file frees little, so while there is room they are purged only if they take more space than this. A database that
    * needs a rewrite keeps their pages for new small files. There they are purged only until this much is reusable.
    */
   get #poolBytes(): number {
@@ -350,7 +423,9 @@ export class AutoPurge {
     const batch: Candidate[] = [];
     for (const candidate of this.#candidates) {
       const isSmall = candidate.sample === undefined;
-      const isNeeded = isSmall ? missing.bytes > 0 && missingPagesBytes > 0 : missing.bytes > 0 || missing.inodes > 0;
+      const needsSmall = missing.bytes > 0 && missingPagesBytes > 0;
+      if (candidate.replacedAtMs > this.#listedThroughMs(needsSmall)) break;
+      const isNeeded = isSmall ? needsSmall : missing.bytes > 0 || missing.inodes > 0;
       if (!isNeeded || batch.length >= BATCH_MAX || candidate.dueMs > this.#nowMs) continue;
       if (!this.#obstacles.blocks(candidate)) batch.push(candidate);
       else if (!this.#waitsForObstacle()) continue;
@@ -361,20 +436,32 @@ export class AutoPurge {
     return batch;
   }
 
+  /** A later candidate has to wait, because the next scan may find older ones of the other kind. */
+  #listedThroughMs(needsSmall: boolean): number {
+    return needsSmall ? Math.min(this.#large.throughMs, this.#small.throughMs) : this.#large.throughMs;
+  }
+
   /** A purge that fails may still take effect. So its candidate keeps its place, and no newer one is taken instead. */
   async #purgeBatch(batch: readonly Candidate[]): Promise<void> {
     const { replica, runtime, store } = this.#parts;
     const undelivered = new UndeliveredChanges(this.#parts);
     const finished = new Set<Candidate>();
     let purgedThroughMs = 0;
-    await forEachConcurrently(batch, PURGES_AT_ONCE, async (candidate) => {
-      if (this.#worker.isStopped || this.#obstacles.blocks(candidate)) return;
-      const isPurged = await this.#purgeCandidate(candidate, undelivered).catch(ignoreFailure);
-      if (isPurged === undefined) return this.#obstacles.noteFailure(candidate);
-      finished.add(candidate);
-      if (isPurged) purgedThroughMs = Math.max(purgedThroughMs, Math.min(candidate.replacedAtMs, runtime.clock.wallMs()));
-    });
-    this.#candidates = this.#candidates.filter((candidate) => !finished.has(candidate));
+    await inParallel(
+      batch,
+      FILES_AT_ONCE,
+      ({ headBytes }) => headBytes,
+      async (candidate) => {
+        await this.#worker.yieldIfDue();
+        if (this.#worker.isStopped || this.#obstacles.blocks(candidate)) return;
+        const isPurged = await this.#purgeCandidate(candidate, undelivered).catch(ignoreFailure);
+        if (isPurged === undefined) return this.#obstacles.noteFailure(candidate);
+        finished.add(candidate);
+        if (isPurged) purgedThroughMs = Math.max(purgedThroughMs, Math.min(candidate.replacedAtMs, runtime.clock.wallMs()));
+      },
+    );
+    for (const list of [this.#large, this.#small]) list.remove(finished, { hasPurged: purgedThroughMs > 0 });
+    this.#mergeLists();
     if (finished.size < batch.length) await this.#worker.pause(PAUSE_AFTER_FAILURE_MS);
     if (purgedThroughMs === 0) return;
     this.#scan.hasPurged = true;

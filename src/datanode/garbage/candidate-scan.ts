@@ -1,245 +1,188 @@
-/** Scans a low disk once for the old versions whose purge would free space on it (P60). */
+/**
+ * Finds the oldest versions whose purge would free space on a low disk (P60). It follows the indexes of old versions
+ * (trash-index.ts), and stops when it has enough for now. The heads of this disk's chunks may be anywhere, so it merges the
+ * indexes of all DataNodes. Only if an index is missing, as in a release before 0.8.0, does it go through the whole disk.
+ */
 
-import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
-import { isUpload } from "../../core/base/register-name.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
-import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
-import { headAlone, isInline, isLive } from "../../core/register/head.ts";
-import { historyBytes } from "../../core/register/history-room.ts";
-import { namedIn, roleForChunk, versionsOf } from "../../core/register/holdings.ts";
-import { readableHead } from "../../core/wire/codec.ts";
-import type { Head, OldVersion, Version } from "../../core/wire/messages.ts";
-import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import { isInternalName } from "../../core/base/register-name.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { CONTROL_CALL_MS, MIB, SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import type { Replaced, ReplacedPage } from "../../core/wire/messages.ts";
 import { chunkOfShard } from "../../core/wire/stripe.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import { anyHead } from "../coordinator/settler.ts";
 import { chunkPages, pathPages, shardPages } from "../replica/store-pages.ts";
-import { addTo, type Group } from "./chunk-collector.ts";
-import { downloadGraceMs } from "./chunk-release.ts";
-import type { DroppedChunks } from "./dropped-chunks.ts";
-import { purgeableVersions } from "./exemptions.ts";
-import type { ReclaimParts } from "./reclaim-service.ts";
-import { UndeliveredChanges, type UndeliveredChangesParts } from "./undelivered.ts";
+import { type Candidate, FileCandidates, type ScanParts } from "./file-candidates.ts";
+import { FILES_AT_ONCE, UNKNOWN_HEAD_BYTES } from "./file-window.ts";
+import { positionOf, type VersionKind } from "./trash-index.ts";
 
-/** A scan returns this many of the oldest candidates. The next scan finds the others. */
-const CANDIDATES_MAX = 8_192;
-const PAGE_ROWS = SHARDS_ASKED_MAX;
-const OWNERS_AT_ONCE = 16;
+/** A scan of the indexes ends with this many usable candidates, or with fewer that have this many chunks, or took this long. */
+export const ENOUGH = { count: 256, inodes: 8_192, ms: 2_000 };
+/** A scan returns at most this many of the oldest candidates. The next scan finds the others. */
+export const CANDIDATES_MAX = 8_192;
+/** How long a scan waits for indexes that are being built. */
+const BUILD_WAIT_MS = 600_000;
+/** The memory for the names of examined files. A file that is forgotten is only examined again. */
+const SEEN_CHARACTERS_MAX = MIB;
+/** Files with at least this many chunks are remembered separately, so that the many small ones do not displace them. */
+const MANY_CHUNKS = 16;
 
-export interface Target extends OldVersion {
-  /** The number of the version that has replaced or deleted it, and when. */
-  readonly successor: number;
-  readonly replacedAtMs: number;
-  /** When the shortest grace for downloads ends (monotonic). Its coordinator decides whether the chunks stay longer. */
-  readonly dueMs: number;
-}
-
-/** Space on this disk that becomes free once all targets are purged. There are several if files share chunks. */
-export interface Candidate extends Pick<Target, "replacedAtMs" | "dueMs"> {
-  /** Identifies the candidate across scans. */
-  readonly key: string;
-  readonly targets: readonly Target[];
-  /** The name of one of the chunks or shards. Undefined if the bytes are in the database. */
-  readonly sample: string | undefined;
-  sizeBytes: number;
-  inodes: number;
-}
-
-interface Owner {
-  readonly head: Head;
-  /** The versions that need the chunk, newest first. */
-  readonly versionsWith: (chunk: ChunkId) => readonly Version[];
-}
-
-export type ScanParts = ReclaimParts & UndeliveredChangesParts;
+type File = Pick<Replaced, "path" | "headBytes">;
 
 export class CandidateScan {
   readonly #parts: ScanParts;
   readonly #worker: Worker;
-  readonly #undelivered: UndeliveredChanges;
-  readonly #paging = { pageRows: PAGE_ROWS, isStopped: () => this.#worker.isStopped };
-  readonly #owners = new BoundedCache<Path, Promise<Owner | undefined>>(2 * PAGE_ROWS);
+  readonly #kind: VersionKind;
+  readonly #files: FileCandidates;
+  readonly #seen = new BoundedCache<Path, null>(SEEN_CHARACTERS_MAX, (_, path) => path.length);
+  readonly #seenLarge = new BoundedCache<Path, null>(SEEN_CHARACTERS_MAX, (_, path) => path.length);
   #found = new Map<string, Candidate>();
-  /** The size of all candidates, including those that are too young to be returned. */
-  totalBytes = 0;
-  /** False if something could not be examined, so that older candidates may be missing. */
-  isComplete = true;
+  /** The state of the indexes. A stale one lacks the latest changes. */
+  #indexes: "current" | "stale" | "missing" = "current";
+  #hasGaps = false;
+  /** Versions that were replaced after this time are left for the next scan. */
+  throughMs = Number.POSITIVE_INFINITY;
+  /** The size of the candidates that were found, including those that are too young to be returned. */
+  foundBytes = 0;
 
-  constructor(parts: ScanParts, worker: Worker) {
+  constructor(parts: ScanParts, worker: Worker, kind: VersionKind) {
     this.#parts = parts;
     this.#worker = worker;
-    this.#undelivered = new UndeliveredChanges(parts);
+    this.#kind = kind;
+    this.#files = new FileCandidates(parts, worker);
   }
 
+  /** False if something could not be examined, so that older candidates may be missing. */
+  get isComplete(): boolean {
+    return !this.#hasGaps && this.#files.isComplete;
+  }
+
+  /** Oldest first. */
   get candidates(): Candidate[] {
-    return this.#oldest().map(([, candidate]) => candidate);
+    return [...this.#found.values()]
+      .filter((one) => one.replacedAtMs <= this.throughMs)
+      .sort((x, y) => x.replacedAtMs - y.replacedAtMs);
   }
 
-  /** Scans the copies of chunks. Rows that no version names are passed to `dropped`. */
-  async chunks(dropped: DroppedChunks): Promise<void> {
-    const { chunks, maps, store } = this.#parts;
-    for await (const page of chunkPages(this.#parts, this.#paging)) {
-      const unnamed = new Map<string, Group>();
-      await this.#each(page, async (row) => {
-        const { chunk, sizeBytes } = row;
-        const owner = roleForChunk(maps.map, maps.self, chunk) === "none" ? undefined : await this.#owner(row.owner);
-        if (owner === undefined) return;
-        const rows = store.rowsOfChunk(chunk);
-        const targets = await this.#targetsOf(rows);
-        if (targets === undefined) return;
-        if (owner.versionsWith(chunk).length === 0) addTo(unnamed, row);
-        if (rows[0]?.owner === row.owner && chunks.hasCopy(chunk)) this.#add(targets, chunk, sizeBytes);
-      });
-      await this.#each(unnamed.values(), async (group) => {
-        const owner = await this.#owner(group.owner);
-        if (owner !== undefined) await dropped.examine(group, owner.head);
-      });
-    }
+  /** Looks for the versions that were replaced at `fromMs` or later. */
+  async run(fromMs: number, isBlocked: (candidate: Candidate) => boolean): Promise<void> {
+    await this.#followIndexes(fromMs, isBlocked);
+    if (this.#indexes === "current" || (this.#indexes === "stale" && this.#found.size > 0)) return;
+    for await (const paths of this.#allFiles())
+      await this.#examine(paths.map((path) => ({ path, headBytes: UNKNOWN_HEAD_BYTES })));
   }
 
-  /** Scans the shards. Only the replicas of a shard's chunk know its owners. */
-  async shards(): Promise<void> {
-    for await (const page of shardPages(this.#parts, this.#paging)) {
-      for (const [node, shards] of Map.groupBy(page, ({ shard }) => replicaToAsk(this.#parts, chunkOfShard(shard)))) {
-        const owners = await ownersAt(this.#parts, node, [...new Set(shards.map(({ shard }) => chunkOfShard(shard)))]);
-        this.isComplete &&= owners !== undefined;
-        const rows = Map.groupBy(owners ?? [], ({ chunk }) => chunk);
-        await this.#each(shards, async ({ shard, sizeBytes }) => {
-          this.#add((await this.#targetsOf(rows.get(chunkOfShard(shard)) ?? [])) ?? [], shard, sizeBytes);
-        });
+  async #followIndexes(fromMs: number, isBlocked: (candidate: Candidate) => boolean): Promise<void> {
+    const { clock } = this.#parts.runtime;
+    const beganMs = clock.monotonicMs();
+    for await (const entries of this.#oldestEntries(fromMs)) {
+      await this.#examine(entries);
+      const reachedMs = entries.at(-1)?.atMs ?? fromMs;
+      if (reachedMs >= this.throughMs) return;
+      const usable = [...this.#found.values()].filter((one) => one.replacedAtMs <= reachedMs && !isBlocked(one));
+      const isLate = usable.length > 0 && clock.monotonicMs() - beganMs >= ENOUGH.ms;
+      if (isLate || usable.length >= ENOUGH.count || usable.reduce((sum, { inodes }) => sum + inodes, 0) >= ENOUGH.inodes) {
+        this.throughMs = reachedMs;
+        return;
       }
     }
   }
 
-  /** Scans the small files, whose bytes are in the database. It reads past the cache of heads, which clients need. */
-  async smallFiles(): Promise<void> {
-    const { maps, replica, store } = this.#parts;
-    const withHistory = (path: Path): { readonly path: Path; readonly head: Head }[] => {
-      const stored = maps.numberOf(path) === undefined ? undefined : store.held(path);
-      const head = stored && readableHead(stored.head);
-      return head?.history.length ? [{ path, head }] : [];
-    };
-    for await (const paths of pathPages(this.#parts, { ...this.#paging, prefix: "/" })) {
-      const files = await replica.readBetweenCommits(() => paths.flatMap(withHistory)).catch(ignoreFailure);
-      await this.#each(files ?? [], async ({ path, head }) => {
-        for (const version of head.history.filter(isInline)) {
-          const target = await this.#target(path, head, version);
-          if (target !== undefined) this.#add([target], undefined, version.sizeBytes + historyBytes(version));
-        }
-      });
+  /** The entries of all indexes in order, in portions that are examined together. */
+  async *#oldestEntries(fromMs: number): AsyncGenerator<readonly Replaced[], undefined> {
+    const byPosition = (x: Replaced, y: Replaced): number => compareUtf8(positionOf(x), positionOf(y));
+    let after: Replaced | undefined = { atMs: fromMs, path: "", headBytes: 0 };
+    while (after !== undefined && !this.#worker.isStopped) {
+      const pages = await this.#pagesAfter(after);
+      if (this.#indexes === "missing") return;
+      // The merged list is complete up to the earliest end of a page.
+      const [end] = pages.flatMap(({ entries, hasMore }) => (hasMore ? entries.slice(-1) : [])).sort(byPosition);
+      const all = new Map(pages.flatMap(({ entries }) => entries).map((entry) => [positionOf(entry), entry]));
+      yield* portionsOf([...all.values()].filter((entry) => end === undefined || byPosition(entry, end) <= 0).sort(byPosition));
+      after = end;
     }
   }
 
-  /** An item that cannot be examined now is not purged. The pause lets requests of clients in. */
-  async #each<Item>(items: Iterable<Item>, work: (item: Item) => Promise<void>): Promise<void> {
-    await forEachConcurrently(items, OWNERS_AT_ONCE, (item) =>
-      work(item).catch((error: unknown) => {
-        ignoreFailure(error);
-        this.isComplete = false;
-      }),
+  async #pagesAfter(after: Replaced): Promise<readonly ReplacedPage[]> {
+    const { maps, peers } = this.#parts;
+    const nodes = this.#kind === "inline" ? [maps.self] : maps.map.nodes.map(({ number }) => number);
+    const pages = new Map<NodeNumber, ReplacedPage | undefined>();
+    const ask = async (node: NodeNumber): Promise<void> => void pages.set(node, await this.#pageAt(node, after));
+    await Promise.all(nodes.filter((node) => !peers.doubtful(node)).map((node) => ask(node).catch(ignoreFailure)));
+    for (const replicas of this.#kind === "inline" ? [nodes] : maps.map.partitions.map(replicasOf)) {
+      if (replicas.some((node) => pages.get(node) !== undefined)) continue;
+      if (replicas.some((node) => pages.has(node))) this.#indexes = "missing";
+      else this.#hasGaps = true;
+    }
+    const answers = [...pages.values()].filter((page) => page !== undefined);
+    if (this.#indexes === "current" && answers.some(({ isStale }) => isStale)) this.#indexes = "stale";
+    return answers;
+  }
+
+  /** Undefined if the DataNode has no index. @throws QdfsError if it does not answer */
+  async #pageAt(node: NodeNumber, replacedAfter: Replaced): Promise<ReplacedPage | undefined> {
+    const { maps, peers, runtime, trashIndex } = this.#parts;
+    const untilMs = runtime.clock.monotonicMs() + BUILD_WAIT_MS;
+    while (runtime.clock.monotonicMs() < untilMs && maps.map.policy.autoPurge && !this.#worker.isStopped) {
+      const page =
+        node === maps.self
+          ? await trashIndex.page(this.#kind, replacedAfter)
+          : (await peers.call(node, 0, { reclaim: { replacedAfter } }, CONTROL_CALL_MS)).reclaimed?.replaced;
+      if (!page?.hasMore || page.entries.length > 0) return page ?? undefined;
+    }
+    return undefined;
+  }
+
+  /** The files that have bytes on this disk, many of them repeatedly. */
+  async *#allFiles(): AsyncGenerator<readonly Path[], undefined> {
+    const paging = { pageRows: SHARDS_ASKED_MAX, isStopped: () => this.#worker.isStopped };
+    if (this.#kind === "inline") return yield* pathPages(this.#parts, { ...paging, prefix: "/" });
+    for await (const rows of chunkPages(this.#parts, paging)) yield rows.map(({ owner }) => owner);
+    for await (const rows of shardPages(this.#parts, paging))
+      yield (await this.#files.rowsAtReplicas(rows.map(({ shard }) => chunkOfShard(shard)))).map(({ owner }) => owner);
+  }
+
+  /** A file that cannot be examined now is not purged. */
+  async #examine(files: readonly File[]): Promise<void> {
+    const examine = async (path: Path): Promise<void> => {
+      if (this.#worker.isStopped || isInternalName(path) || this.#seenLarge.get(path) === null || this.#seen.get(path) === null)
+        return;
+      this.#seen.set(path, null);
+      const found = await this.#files[this.#kind](path).catch(ignoreFailure);
+      this.#hasGaps ||= found === undefined;
+      if ((found?.chunkCount ?? 0) >= MANY_CHUNKS) this.#seenLarge.set(path, null);
+      for (const candidate of found?.candidates ?? []) this.#add(candidate);
+    };
+    await inParallel(
+      files,
+      FILES_AT_ONCE,
+      ({ headBytes }) => headBytes,
+      ({ path }) => this.#worker.slice.run(() => examine(path)),
     );
-    await this.#worker.pause(1);
   }
 
-  /** Undefined if none of the register's replicas answers. */
-  #owner(name: Path): Promise<Owner | undefined> {
-    const owner =
-      this.#owners.get(name) ??
-      anyHead(this.#parts, name).then((head) => {
-        this.isComplete &&= head !== undefined;
-        return head && ownerOf(name, head);
-      });
-    this.#owners.set(name, owner);
-    return owner;
-  }
-
-  /** The versions that keep a chunk with these rows. Undefined if one of them may not be purged. */
-  async #targetsOf(rows: readonly OwnedChunk[]): Promise<readonly Target[] | undefined> {
-    const targets: Target[] = [];
-    for (const row of rows) {
-      const owner = await this.#owner(row.owner);
-      if (owner === undefined) return undefined;
-      const [version, ...older] = owner.versionsWith(row.chunk);
-      if (version === undefined) continue;
-      const target = await this.#target(row.owner, owner.head, version, older);
-      if (target === undefined) return undefined;
-      targets.push(target);
-    }
-    return targets;
-  }
-
-  /** `older` are the versions that have to go with it, because they share its bytes. */
-  async #target(path: Path, head: Head, version: Version, older: readonly Version[] = []): Promise<Target | undefined> {
-    const { exemptBuckets, maps, runtime } = this.#parts;
-    if (version === head.current) return undefined;
-    const purgeable = purgeableVersions(path, head, await exemptBuckets.periodsOf(path));
-    if (![version, ...older].every((one) => purgeable.includes(one))) return undefined;
-    const { version: successor, writtenAtMs: replacedAtMs } = head.history[head.history.indexOf(version) - 1] ?? head.current;
-    const graceMs = isInline(version) ? 0 : Math.min(downloadGraceMs(0), orphanAgeMs(maps.map.policy));
-    // A time far in the future does not hold the version up. Its coordinator then grants the whole grace after the purge.
-    const leftMs = graceMs - Math.abs(runtime.clock.wallMs() - replacedAtMs);
-    // This only keeps undelivered changes from crowding out the others. They are checked again just before the purge.
-    if (leftMs <= 0 && (await this.#undelivered.has(path, successor))) return undefined;
-    const dueMs = runtime.clock.monotonicMs() + leftMs;
-    return { path, version: version.version, random: version.operation.random, successor, replacedAtMs, dueMs };
-  }
-
-  #add(targets: readonly Target[], sample: string | undefined, sizeBytes: number): void {
-    if (targets.length === 0) return;
-    const key = targets.map(({ random }) => random).join();
-    const latest = (field: "replacedAtMs" | "dueMs"): number =>
-      targets.reduce((ms, target) => Math.max(ms, target[field]), Number.NEGATIVE_INFINITY);
-    const candidate = this.#found.get(key) ?? {
-      key,
-      targets,
-      sample,
-      sizeBytes: 0,
-      inodes: 0,
-      replacedAtMs: latest("replacedAtMs"),
-      dueMs: latest("dueMs"),
-    };
-    candidate.sizeBytes += sizeBytes;
-    if (sample !== undefined) candidate.inodes += 1;
-    this.totalBytes += sizeBytes;
-    this.#found.set(key, candidate);
-    if (this.#found.size >= 2 * CANDIDATES_MAX) this.#found = new Map(this.#oldest());
-  }
-
-  #oldest(): [string, Candidate][] {
-    return [...this.#found].sort(([, a], [, b]) => a.replacedAtMs - b.replacedAtMs).slice(0, CANDIDATES_MAX);
+  /** Files that share chunks have the same candidate. */
+  #add(candidate: Candidate): void {
+    if (this.#found.has(candidate.key)) return;
+    this.foundBytes += candidate.sizeBytes;
+    this.#found.set(candidate.key, candidate);
+    if (this.#found.size < 2 * CANDIDATES_MAX) return;
+    const oldest = this.candidates.slice(0, CANDIDATES_MAX);
+    this.#found = new Map(oldest.map((one) => [one.key, one]));
+    this.throughMs = oldest.at(-1)?.replacedAtMs ?? this.throughMs;
   }
 }
 
-export function isStored({ store }: ScanParts, { sample }: Pick<Candidate, "sample">): boolean {
-  return sample === undefined || store.rowsOfChunk(sample).length > 0 || store.shardBytes(sample) !== undefined;
-}
-
-/** A shard is deleted only if all replicas of its chunk agree (P42). So none is asked while one is away. */
-export function replicaToAsk({ maps, peers }: ScanParts, chunk: ChunkId): NodeNumber | undefined {
-  const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
-  return replicas.some((node) => peers.doubtful(node)) ? undefined : peers.inOrder(replicas)[0];
-}
-
-/** The rows that a replica has of these chunks. Undefined without an answer. */
-export async function ownersAt(
-  { peers }: ScanParts,
-  node: NodeNumber | undefined,
-  ownersOf: readonly ChunkId[],
-): Promise<readonly OwnedChunk[] | undefined> {
-  if (node === undefined) return undefined;
-  const answer = await peers.call(node, 0, { reclaim: { ownersOf } }, CONTROL_CALL_MS).catch(ignoreFailure);
-  return answer?.reclaimed?.owners;
-}
-
-function ownerOf(name: Path, head: Head): Owner {
-  if (isUpload(name)) return { head, versionsWith: () => (isLive(head) ? [head.current] : []) };
-  const versions = versionsOf(head).map((version) => ({ version, named: namedIn(headAlone(version)) }));
-  return {
-    head,
-    versionsWith: (chunk) => versions.flatMap(({ version, named }) => (named(chunk) === undefined ? [] : [version])),
-  };
+function* portionsOf(entries: readonly Replaced[]): Generator<readonly Replaced[], undefined> {
+  let [from, sizeBytes] = [0, 0];
+  for (const [at, { headBytes }] of entries.entries()) {
+    sizeBytes += headBytes;
+    if (at + 1 - from < FILES_AT_ONCE.count && sizeBytes < FILES_AT_ONCE.weight && at + 1 < entries.length) continue;
+    yield entries.slice(from, at + 1);
+    [from, sizeBytes] = [at + 1, 0];
+  }
 }

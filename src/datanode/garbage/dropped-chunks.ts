@@ -4,18 +4,25 @@
  * A put counts as failed when its writer has long been silent. Older clients send no keep-alives, so such remains are collected
  * only if writes would fail otherwise.
  */
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import { PUT_KEEP_ALIVE_MS } from "../../core/cluster/retention/retention.ts";
+import type { ChunkRow } from "../../core/datanode-ports.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import { lastNumber } from "../../core/register/archived.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
-import { bytesIn, type Group } from "./chunk-collector.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import { addTo, bytesIn, type Group } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
+import { FILES_AT_ONCE, ownerBytesOf } from "./file-window.ts";
 import type { PurgeParts } from "./purge.ts";
 import type { RecentPut } from "./recent-puts.ts";
 
+/** Further uploads wait until these are collected, or for the regular rounds of the chunk collector. */
 const WATCHED_MAX = 16_384;
 
 interface Watched {
@@ -44,11 +51,30 @@ export class DroppedChunks {
   #watched = new Map<string, Watched>();
   /** The chunks that scans have left for later, and when they may be collected (monotonic). */
   readonly #pending = new Map<string, { readonly dueMs: number; readonly sizeBytes: number; readonly scan: number }>();
+  readonly #slice: TimeSlice;
   #scans = 0;
   #isFull = false;
 
   constructor(parts: PurgeParts) {
     this.#parts = parts;
+    this.#slice = new TimeSlice(parts.runtime);
+  }
+
+  /** Goes through the chunk index once. What fails is left for the next scan. */
+  async scan(worker: Worker, disk: { readonly isFull: boolean }): Promise<void> {
+    const { orphans } = this.#parts;
+    const examine = async (suspect: Group): Promise<void> => {
+      const { head, rows } = await orphans.unnamedIn(suspect);
+      await this.examine({ ...suspect, rows }, head);
+    };
+    this.beginScan(disk);
+    await inParallel(
+      orphans.groups("", () => true),
+      FILES_AT_ONCE,
+      (suspect) => ownerBytesOf(this.#parts, suspect),
+      (suspect) => examine(suspect).catch((error) => worker.recordOrThrow(error)),
+    );
+    for (const [key, { scan }] of this.#pending) if (scan < this.#scans) this.#pending.delete(key);
   }
 
   /** `isFull` says whether chunks are being refused, or have to wait. */
@@ -58,33 +84,45 @@ export class DroppedChunks {
     this.#scans += 1;
   }
 
-  endScan(): void {
-    for (const [key, { scan }] of this.#pending) if (scan < this.#scans) this.#pending.delete(key);
-  }
-
   /** The sizes of the chunks that may be collected by this time (monotonic). */
   *sizesFreedBy(limitMs: number): Generator<number, undefined> {
     for (const { dueMs, sizeBytes } of this.#pending.values()) if (dueMs <= limitMs) yield sizeBytes;
   }
 
   #postpone({ key, rows }: Group, dueMs: number): void {
-    if (this.#watched.has(key)) this.#pending.set(key, { dueMs, sizeBytes: bytesIn(rows), scan: this.#scans });
+    if (this.#watched.has(key)) this.#pending.set(key, { dueMs, sizeBytes: this.#freedBy(rows), scan: this.#scans });
+  }
+
+  /** A row frees nothing while another file has one for the same chunk. */
+  #freedBy(rows: readonly ChunkRow[]): number {
+    const { store } = this.#parts;
+    return bytesIn(
+      rows.filter((row) => store.rowsOfChunk(row.chunk).every(({ owner }) => owner === row.owner || isUpload(owner))),
+    );
   }
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
-  async examine(group: Group, head: Head): Promise<void> {
+  async examine(unnamed: Group, head: Head): Promise<void> {
+    const uploads = new Map<string, Group>();
+    for (const row of unnamed.rows) addTo(uploads, row);
+    const due: Group[] = [];
+    for (const group of uploads.values()) if (await this.#slice.run(() => this.#isDue(group, head))) due.push(group);
+    if (due.length > 0) await this.#parts.orphans.collect({ ...unnamed, rows: due.flatMap(({ rows }) => rows) });
+  }
+
+  #isDue(group: Group, head: Head): boolean {
     const { orphans, release, unfinishedPuts } = this.#parts;
     const { key, owner, rows } = group;
-    if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return;
+    if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return false;
     const put = orphans.recentPuts.of(key);
     const mayBeUnfinished = (): boolean => rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload));
     const origin = isUpload(owner) ? "dropped-version" : originOf(head, put, mayBeUnfinished);
-    if (origin === "dropped-version") await this.#examineDropped(group, head, put);
-    else if (origin === "unfinished-put") await this.#examineUnfinished(group);
+    if (origin === "dropped-version") return this.#isDroppedDue(group, head, put);
+    return origin === "unfinished-put" && this.#freedBy(rows) > 0 && this.#isUnfinishedDue(group);
   }
 
-  async #examineDropped(group: Group, head: Head, put: RecentPut | undefined): Promise<void> {
-    const { orphans, runtime } = this.#parts;
+  #isDroppedDue(group: Group, head: Head, put: RecentPut | undefined): boolean {
+    const { runtime } = this.#parts;
     const { key, rows } = group;
     const nowMs = runtime.clock.monotonicMs();
     const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
@@ -94,12 +132,13 @@ export class DroppedChunks {
       ...versionsOf(head).map((version) => version.sizeBytes),
     );
     const dueMs = known.sinceMs + Math.max(downloadGraceMs(sizeBytes), put ? 0 : S3_SILENT_MS);
-    if (nowMs >= dueMs) return await orphans.collect(group);
+    if (nowMs >= dueMs) return true;
     if (this.#watched.size < WATCHED_MAX) this.#watched.set(key, { ...known, sizeBytes });
     this.#postpone(group, dueMs);
+    return false;
   }
 
-  async #examineUnfinished(group: Group): Promise<void> {
+  #isUnfinishedDue(group: Group): boolean {
     const { orphans, release, runtime } = this.#parts;
     const { key, owner, rows } = group;
     const nowMs = runtime.clock.monotonicMs();
@@ -109,8 +148,9 @@ export class DroppedChunks {
       orphans.recentPuts.of(key)?.quietMs ?? nowMs - known.sinceMs,
       ...rows.map(({ chunk }) => nowMs - release.keptAliveAtMs(owner, partsOfId(chunk).upload)),
     );
-    if (silentMs >= S3_SILENT_MS && this.#isFull) return await orphans.collect(group);
+    if (silentMs >= S3_SILENT_MS && this.#isFull) return true;
     // Writers do not wait for the space of a put whose keep-alives arrive.
     if (silentMs > 2 * PUT_KEEP_ALIVE_MS) this.#postpone(group, nowMs + S3_SILENT_MS - silentMs);
+    return false;
   }
 }

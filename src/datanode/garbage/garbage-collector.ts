@@ -4,6 +4,7 @@
  * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
  * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
+
 import type { Garbage } from "../../core/wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { AutoPurge } from "./auto-purge.ts";
@@ -17,15 +18,17 @@ import { ReclaimService } from "./reclaim-service.ts";
 import { cleanupQueue } from "./scheduling.ts";
 import { StrayCollector, type StrayCollectorParts } from "./stray-collector.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
+import { TrashIndex } from "./trash-index.ts";
 import type { UndeliveredChangesParts } from "./undelivered.ts";
 
 export class GarbageCollector {
   readonly #tombstones: TombstoneCollector;
   readonly #orphans: ChunkCollector;
-  readonly #strays: StrayCollector;
+  readonly strays: StrayCollector;
   readonly #lifecycle: LifecycleCollector;
   readonly #chunks: ChunkStore;
   readonly #noTrash: NoTrashCollector;
+  readonly #trashIndex: TrashIndex;
   readonly release: ChunkRelease;
   readonly purges: PurgeService;
   readonly autoPurge: AutoPurge;
@@ -35,15 +38,21 @@ export class GarbageCollector {
   constructor(parts: StrayCollectorParts & UndeliveredChangesParts, catchUp: () => Promise<void>) {
     this.#tombstones = new TombstoneCollector(parts);
     this.#orphans = new ChunkCollector(parts);
-    this.#strays = new StrayCollector(parts);
+    this.strays = new StrayCollector(parts);
     this.#chunks = parts.chunks;
     const releases = cleanupQueue(parts.workers, "chunk-release");
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
     this.purges = new PurgeService({ ...purging, releases, catchUp });
     this.#noTrash = new NoTrashCollector(purging, parts.workers);
-    this.#lifecycle = new LifecycleCollector({ ...parts, onNoTrash: (bucket) => this.#noTrash.sweep(bucket) });
-    const reclaiming = { ...purging, noTrash: this.#noTrash, exemptBuckets: new ExemptBuckets(parts) };
+    this.#lifecycle = new LifecycleCollector({ ...parts, noTrash: this.#noTrash });
+    this.#trashIndex = new TrashIndex(parts);
+    const reclaiming = {
+      ...purging,
+      trashIndex: this.#trashIndex,
+      noTrash: this.#noTrash,
+      exemptBuckets: new ExemptBuckets(parts),
+    };
     this.reclaims = new ReclaimService(reclaiming);
     this.autoPurge = new AutoPurge(reclaiming);
     parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
@@ -57,8 +66,9 @@ export class GarbageCollector {
   start(): void {
     this.#tombstones.worker.start();
     this.#orphans.start();
-    this.#strays.worker.start();
+    this.strays.worker.start();
     this.#lifecycle.worker.start();
+    this.#trashIndex.worker.start();
   }
 
   report(): Garbage {

@@ -1,58 +1,52 @@
 /**
  * Applies the lifecycle rules of buckets (cluster/lifecycle.ts) to the files whose home this DataNode is. No S3 gateway has to
  * run. A file is changed only if it still has the version that the rule was about. So nothing is lost that was written meanwhile.
- * It also discards what `--keep` has kept for long enough (cluster/retention/mirror-keep.ts).
+ * It also discards what `--keep` has kept for long enough (cluster/retention/mirror-keep.ts), and what a bucket without a
+ * trash has left. lifecycle-schedule.ts chooses the files.
  */
 
 import { isDeepStrictEqual } from "node:util";
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { fileOf, isMultipart } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import {
   DAY_MS,
+  dueAtMs,
   hasPassed,
   isExpired,
   isOldVersionExpired,
   type LifecycleRule,
   ruleApplies,
 } from "../../core/cluster/retention/lifecycle.ts";
-import { isLocked } from "../../core/cluster/retention/locks.ts";
+import { isLocked, retainedUntilMs } from "../../core/cluster/retention/locks.ts";
 import { isCovered, keptUntilMs, ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { keptSinceMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
-import type { NodeStore } from "../../core/datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import type { Runtime } from "../../core/ports.ts";
 import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
 import { mustStay } from "../../core/register/history.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import type { Workers } from "../../core/workers/workers.ts";
 import { bucketOf, type Settings } from "../coordinator/bucket-settings.ts";
-import type { Coordinator } from "../coordinator/coordinator.ts";
-import type { AdoptedMap } from "../membership/adopted-map.ts";
-import type { Replica } from "../replica/replica.ts";
-import { pathPages } from "../replica/store-pages.ts";
+import type { ChunkCollectorParts } from "./chunk-collector.ts";
+import { FILES_AT_ONCE, headBytesOf } from "./file-window.ts";
+import { hasKeptVersions, LifecycleSchedule } from "./lifecycle-schedule.ts";
+import type { NoTrashCollector } from "./no-trash-collector.ts";
 import { roundIntervalMs } from "./scheduling.ts";
 
-export interface LifecycleCollectorParts {
-  readonly runtime: Runtime;
-  readonly clusterTime: ClusterTime;
-  readonly store: NodeStore;
-  readonly maps: AdoptedMap;
-  readonly replica: Replica;
-  readonly coordinator: Coordinator;
-  /** Called in each round for each bucket without a trash that has files here. */
-  readonly onNoTrash: (bucket: Path) => void;
-  readonly workers: Workers;
+export interface LifecycleCollectorParts extends ChunkCollectorParts {
+  readonly noTrash: NoTrashCollector;
 }
 
 /** Selects old versions to discard. `next` has superseded the version, and `index` old versions are newer than it. */
 interface Expiry {
   readonly isDue: (next: Version, index: number) => boolean;
+  /** When time alone may make it due. */
+  readonly dueMs: (next: Version) => number;
   readonly applies: (version: Version, next: Version) => boolean;
 }
 
@@ -60,18 +54,18 @@ interface Expiry {
 const DISCARDED_MAX = 4_000;
 /** A round that still discards versions after this time is limited by the DataNode's rate, and counts as a backlog. */
 const LONG_ROUND_MS = 3_600_000;
-/** The character after "/". Every name under DIR sorts before DIR plus this character. */
-const AFTER_SLASH = "0";
+/** The clock may pass a deadline between the check of a version and the calculation of its next check. */
+const JUST_DUE_MS = 1_000;
 
 export class LifecycleCollector {
   readonly #parts: LifecycleCollectorParts;
   readonly worker: Worker;
   readonly #rate: RateLimit;
-  /** The bucket of the previous file in this round. */
-  #reported: Path | undefined;
+  readonly #schedule: LifecycleSchedule;
   #roundBeganMs = 0;
-  /** Whether the last round has left work that cannot wait for the daily maintenance: unread settings, or a period of hours. */
-  #hasWorkLeft = false;
+  /** The pause for which changes are waiting, and how many changes the next one has to make up for. */
+  #pause: Promise<void> | undefined;
+  #unpaidCount = 0;
   /** The files that had more expired versions than one round discards, in the last round and so far in this one. */
   #backlog = { last: 0, now: 0, isRoundLong: false };
 
@@ -81,94 +75,137 @@ export class LifecycleCollector {
       name: "lifecycle",
       unit: "files",
       step: async () => {
-        if (this.#hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+        if (this.#schedule.hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) await this.round();
       },
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
     });
     this.#rate = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
+    this.#schedule = new LifecycleSchedule(parts, () => this.worker.isStopped);
   }
 
-  /** Goes through all files of buckets that have rules, and through all multipart uploads. */
   async round(): Promise<void> {
-    const { maps } = this.#parts;
+    const { maps, runtime, store } = this.#parts;
     if (!hasFeature(maps.map, "versioning")) return;
-    this.#reported = undefined;
-    this.#hasWorkLeft = false;
-    this.#roundBeganMs = this.#parts.runtime.clock.monotonicMs();
-    for (const from of ["/", "multipart /", "part /"]) {
-      for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )
-        after = await this.#scan(from, after);
+    this.#roundBeganMs = runtime.clock.monotonicMs();
+    try {
+      await inParallel(
+        this.#files(),
+        FILES_AT_ONCE,
+        ({ path }) => headBytesOf(store, path),
+        ({ path, settings }) => this.#examine(path, settings),
+      );
+    } catch (error) {
+      this.worker.recordOrThrow(error);
+      this.#schedule.reset();
     }
     this.#backlog = { last: this.#backlog.now, now: 0, isRoundLong: false };
   }
 
-  /**
-   * Applies the rules to the names that begin with `from`, up to the first bucket without rules. Returns the name after which to
-   * continue, which skips that bucket, or undefined at the end.
-   */
-  async #scan(from: string, after: Path): Promise<Path | undefined> {
-    const { coordinator } = this.#parts;
-    for await (const paths of pathPages(this.#parts, { prefix: from, after, isStopped: () => this.worker.isStopped })) {
-      for (const path of paths) {
-        if (this.worker.isStopped) return undefined;
-        const bucket = bucketOf(fileOf(path));
-        const settings = await coordinator.buckets.of(fileOf(path));
-        if (bucket !== undefined && settings?.hasNoTrash && from === "/" && bucket !== this.#reported)
-          this.#parts.onNoTrash(bucket);
-        this.#reported = bucket;
-        if (bucket === undefined) continue;
-        this.#hasWorkLeft ||= settings === undefined;
-        if (settings === undefined || (settings.rules.length === 0 && !hasKeptVersions(settings)))
-          return `${from.slice(0, -1)}${bucket}${AFTER_SLASH}`;
-        await this.#apply(path, fileOf(path).slice(bucket.length + 1), settings);
-      }
+  /** The files of this round whose heads have to be read. */
+  async *#files(): AsyncGenerator<{ readonly path: Path; readonly settings: Settings }, undefined> {
+    const { coordinator, maps } = this.#parts;
+    for await (const path of this.#schedule.round()) {
+      await this.worker.yieldIfDue();
+      const settings = this.worker.isStopped ? undefined : await coordinator.buckets.of(fileOf(path));
+      if (this.worker.isStopped) return;
+      if (settings === undefined) this.#retrySoon(path);
+      else if (settings.hasNoTrash || (maps.isHome(path) && mayApply(settings, keyOf(path)))) yield { path, settings };
     }
-    return undefined;
   }
 
-  async #apply(path: Path, key: string, settings: Settings): Promise<void> {
-    const { maps, runtime } = this.#parts;
-    if (key === "" || !maps.isHome(path)) return;
+  #retrySoon(path: Path): void {
+    this.#schedule.revisit(path, 0);
+    this.#schedule.hasWorkLeft = true;
+  }
+
+  async #examine(path: Path, settings: Settings): Promise<void> {
+    const { maps, noTrash, runtime } = this.#parts;
+    if (this.worker.isStopped) return;
     this.worker.advance();
     try {
       const head = this.#head(path);
-      // A left-out object may still lack its newer versions. If an older one expired, they would never be fetched.
-      if (head === undefined || head.leftOut) return;
-      for (const rule of settings.rules) {
-        const timesMs = [rule.expireAfterMs, rule.expireFromMs, rule.discardAfterMs, rule.abortAfterMs];
-        this.#hasWorkLeft ||= timesMs.some((ms = 0) => ms % DAY_MS !== 0);
-        if (isMultipart(path)) await this.#abort(path, key, head.current, rule);
-        else await this.#applyRule(path, key, head, rule, settings);
-      }
-      if (!isMultipart(path) && hasKeptVersions(settings)) await this.#expireKept(path, head, settings);
+      if (head === undefined) return;
+      if (maps.isHome(path)) await this.#apply(path, keyOf(path), head, settings);
+      if (!settings.hasNoTrash || isMultipart(path) || (hasOneVersion(head) && !head.current.tombstone)) return;
+      this.#schedule.revisit(path, 0); // until nothing is left
+      await noTrash.purgeFile(path);
     } catch (error) {
       this.worker.recordOrThrow(error);
+      this.#schedule.revisit(path, 0);
       runtime.log.debug("a lifecycle rule is not applied yet", { path, why: messageOf(error) });
     }
+  }
+
+  async #apply(path: Path, key: string, head: Head, settings: Settings): Promise<void> {
+    // A left-out object may still lack its newer versions. If an older one expired, they would never be fetched.
+    if (key === "" || head.leftOut) return;
+    for (const rule of settings.rules) {
+      if (isMultipart(path)) await this.#abort(path, key, head.current, rule, settings);
+      else await this.#applyRule(path, key, head, rule, settings);
+    }
+    if (!isMultipart(path) && hasKeptVersions(settings)) await this.#expireKept(path, head, settings);
+  }
+
+  /**
+   * Waits until the rate allows a change. All waiting changes go on together, so that they share a commit. Returns false if the
+   * bucket's settings have changed meanwhile.
+   */
+  async #mayChange(path: Path, settings: Settings): Promise<boolean> {
+    if (this.#pause === undefined) {
+      this.#pause = this.#rate.spend(this.#unpaidCount).then(() => {
+        this.#pause = undefined;
+      });
+      this.#unpaidCount = 0;
+    }
+    this.#unpaidCount += 1;
+    await this.#pause;
+    if (this.worker.isStopped) return false;
+    const isUnchanged = isDeepStrictEqual(await this.#parts.coordinator.buckets.of(fileOf(path)), settings);
+    if (!isUnchanged) this.#retrySoon(path);
+    return isUnchanged;
+  }
+
+  /** Has the file examined again at `dueMs`, which is the end of a period that began at `sinceMs`. */
+  #revisitAt(path: Path, dueMs: number, sinceMs: number): void {
+    const leftMs = dueMs - this.#parts.clusterTime.passedMs(sinceMs);
+    // If that time is long past, the file waits for a change, not for the time.
+    if (leftMs > -JUST_DUE_MS) this.#schedule.revisit(path, leftMs);
   }
 
   #head(path: Path): Head | undefined {
     return readableHead(this.#parts.store.register(path)?.head ?? new Uint8Array(0));
   }
 
-  async #abort(upload: Path, key: string, current: Version, { prefix, abortAfterMs }: LifecycleRule): Promise<void> {
+  async #abort(
+    upload: Path,
+    key: string,
+    current: Version,
+    { prefix, abortAfterMs }: LifecycleRule,
+    settings: Settings,
+  ): Promise<void> {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
+    this.#revisitAt(upload, dueAtMs(abortAfterMs, current.writtenAtMs), current.writtenAtMs);
     if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.clusterTime.passedMs(current.writtenAtMs))) return;
-    await this.#rate.spend(1);
-    await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
+    if (await this.#mayChange(upload, settings)) await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }
 
   async #applyRule(path: Path, key: string, head: Head, rule: LifecycleRule, settings: Settings): Promise<void> {
     const { coordinator, clusterTime } = this.#parts;
     const { current } = head;
+    const { expireAfterMs, expireFromMs, discardAfterMs } = rule;
     const step = nextStep(rule, key, head, clusterTime.passedMs);
-    if (step !== "keep") await this.#rate.spend(1);
+    if (step === "keep" && ruleApplies(rule, key, current)) {
+      if (expireAfterMs !== undefined) this.#revisitAt(path, dueAtMs(expireAfterMs, current.writtenAtMs), current.writtenAtMs);
+      if (expireFromMs !== undefined) this.#revisitAt(path, expireFromMs, 0);
+    }
+    if (step !== "keep" && !(await this.#mayChange(path, settings))) return;
     if (step === "expire") await coordinator.remove(path, OPERATION_BUDGET_MS, current);
     if (step === "discard-marker") await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
-    if (rule.discardAfterMs === undefined) return;
+    if (discardAfterMs === undefined) return;
     await this.#discardOld(path, head, settings, {
       isDue: (next, index) => isOldVersionExpired(rule, next.writtenAtMs, index, clusterTime.passedMs(next.writtenAtMs)),
+      dueMs: (next) => dueAtMs(discardAfterMs, next.writtenAtMs),
       applies: (version) => ruleApplies(rule, key, version),
     });
   }
@@ -183,6 +220,7 @@ export class LifecycleCollector {
     if (keep === undefined) return;
     const { policy } = maps.map;
     const { current } = head;
+    if (current.tombstone) this.#revisitAt(path, current.writtenAtMs + tombstoneGraceMs(policy), current.writtenAtMs);
     const hasLeftTrash = current.tombstone && current.writtenAtMs <= clusterTime.agoMs(tombstoneGraceMs(policy));
     const keptCount = hasLeftTrash || ownKeepMs(keep) !== undefined ? 0 : Math.min(policy.keepVersions, head.history.length);
     const sinceMs = keptSinceMs(policy, clusterTime.agoMs);
@@ -192,16 +230,16 @@ export class LifecycleCollector {
     await this.#discardOld(path, head, settings, {
       isDue: (next, index) =>
         next.writtenAtMs < versionedFromMs && (index >= keptCount || (index > 0 && next.writtenAtMs < sinceMs)),
+      dueMs: (next) => next.writtenAtMs + (policy.keepForMs || Number.POSITIVE_INFINITY),
       applies,
     });
     if (!hasLeftTrash || !hasOneVersion(this.#head(path) ?? head) || !applies(current, current)) return;
-    await this.#rate.spend(1);
-    await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
+    if (await this.#mayChange(path, settings)) await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
   }
 
   /** Old versions were superseded in order. So the search ends at the first one that is too young. */
-  async #discardOld(path: Path, head: Head, settings: Settings, { isDue, applies }: Expiry): Promise<void> {
-    const { coordinator, clusterTime } = this.#parts;
+  async #discardOld(path: Path, head: Head, settings: Settings, { isDue, dueMs, applies }: Expiry): Promise<void> {
+    const { coordinator } = this.#parts;
     const count = head.history.length + archivedCount(head);
     /** The old version at this index, counting from the newest. */
     const at = async (index: number): Promise<Version | undefined> =>
@@ -212,20 +250,11 @@ export class LifecycleCollector {
     let version = await at(count - 1);
     for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.worker.isStopped; index -= 1) {
       const next = await at(index - 1);
-      if (next !== undefined && !isDue(next, index)) return;
-      if (
-        version !== undefined &&
-        next !== undefined &&
-        applies(version, next) &&
-        !isLocked(version.headers, clusterTime.lockTimeMs(version), false)
-      ) {
-        const untilMs = keptUntilMs(settings.keep, version, next);
-        const keepMs = settings.keep?.forMs ?? 0;
-        this.#hasWorkLeft ||= keepMs % DAY_MS !== 0;
-        if (clusterTime.passedMs(untilMs - keepMs) < untilMs) return;
-        await this.#rate.spend(1);
+      if (next !== undefined && !isDue(next, index)) return this.#revisitAt(path, dueMs(next), next.writtenAtMs);
+      if (version !== undefined && next !== undefined && applies(version, next) && !this.#waitsForLock(path, version)) {
+        if (this.#waitsForKeep(path, settings, version, next)) return;
         // Meanwhile, the settings may have changed, or newer versions were discarded and this one is current again.
-        const isUnchanged = isDeepStrictEqual(await coordinator.buckets.of(path), settings);
+        const isUnchanged = await this.#mayChange(path, settings);
         const current = this.#head(path)?.current;
         if (!isUnchanged || !current || current.version <= version.version) return;
         await coordinator.discard(path, version, OPERATION_BUDGET_MS, current);
@@ -233,6 +262,23 @@ export class LifecycleCollector {
       }
       version = next;
     }
+  }
+
+  #waitsForLock(path: Path, version: Version): boolean {
+    const nowMs = this.#parts.clusterTime.lockTimeMs(version);
+    const leftMs = retainedUntilMs(version.headers) - nowMs;
+    if (leftMs > 0) this.#schedule.revisit(path, leftMs);
+    return isLocked(version.headers, nowMs, false);
+  }
+
+  #waitsForKeep(path: Path, settings: Settings, version: Version, next: Version): boolean {
+    const { clusterTime } = this.#parts;
+    const untilMs = keptUntilMs(settings.keep, version, next);
+    const keepMs = settings.keep?.forMs ?? 0;
+    const isKept = clusterTime.passedMs(untilMs - keepMs) < untilMs;
+    if (isKept && keepMs % DAY_MS !== 0) this.#schedule.stayAwake(path, keepMs);
+    if (isKept) this.#revisitAt(path, untilMs, untilMs - keepMs);
+    return isKept;
   }
 
   #noteDiscard({ isAtLimit }: { readonly isAtLimit: boolean }): void {
@@ -260,7 +306,12 @@ function hasOneVersion(head: Head): boolean {
   return head.current.version > 0 && head.history.length === 0 && newestArchived(head) === 0;
 }
 
-/** Whether the bucket may have versions that only `--keep` has kept. */
-function hasKeptVersions({ keep, versioned }: Settings): boolean {
-  return keep !== undefined && !versioned.some(({ fromMs, toMs }) => fromMs === 0 && toMs === undefined);
+/** The name that a file, or the file of an upload, has in its bucket. */
+function keyOf(path: Path): string {
+  return fileOf(path).slice((bucketOf(fileOf(path))?.length ?? 0) + 1);
+}
+
+/** Whether the settings may apply to a file, as far as its name tells. */
+function mayApply(settings: Settings, key: string): boolean {
+  return hasKeptVersions(settings) || settings.rules.some(({ prefix }) => key.startsWith(prefix));
 }

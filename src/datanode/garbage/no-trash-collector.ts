@@ -1,7 +1,8 @@
 /**
  * Keeps a bucket without a trash free of old versions and tombstones. Coordinators keep no versions in such a bucket, so usually
  * only tombstones are left to erase. A sweep finds the rest: what the bucket had before, and what a coordinator has kept because
- * it did not know the settings, or has an older version of qdfs.
+ * it did not know the settings, or has an older version of qdfs. Whatever fails here, or does not fit into the queue, is
+ * found by the next round of lifecycle-collector.ts.
  */
 import type { Path } from "../../core/base/ids.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
@@ -46,15 +47,26 @@ export class NoTrashCollector {
   /** Purges the files of the bucket whose home this node is. */
   sweep(bucket: Path): void {
     if (this.#sweeping.has(bucket)) return;
-    const isAdded = this.#queue.add(() => this.#sweep(bucket).finally(() => this.#sweeping.delete(bucket)), SWEEP_DELAY_MS);
+    const isAdded = this.#queue.add(
+      () => this.#purge(`${bucket}/`, "below").finally(() => this.#sweeping.delete(bucket)),
+      SWEEP_DELAY_MS,
+    );
     if (isAdded) this.#sweeping.add(bucket);
   }
 
-  async #sweep(bucket: Path): Promise<void> {
+  /** Like a sweep, but at once and for one file. */
+  purgeFile(path: Path): Promise<void> {
+    return this.#purge(path, "alone");
+  }
+
+  async #purge(prefix: Path, reach: "below" | "alone"): Promise<void> {
     const { maps, peers, runtime } = this.#parts;
-    const scope = { prefix: `${bucket}/`, trash: true, versions: true, uploads: false, versioned: [], dryRun: false };
+    const scope = { prefix, trash: true, versions: true, uploads: false, versioned: [], dryRun: false };
     const purgeOf = (beforeMs: number) =>
-      new Purge(this.#parts, { ...scope, beforeMs }, () => this.#queue.worker.isStopped, { isAutomatic: true });
+      new Purge(this.#parts, { ...scope, beforeMs }, () => this.#queue.worker.isStopped, {
+        isAutomatic: true,
+        isOneFile: reach === "alone",
+      });
     const absent = maps.map.nodes.map(({ number }) => number).filter((node) => peers.doubtful(node));
     const nowMs = runtime.clock.wallMs();
     await purgeOf(nowMs).heads(absent);

@@ -5,7 +5,7 @@
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
-import type { Candidate, ScanParts } from "./candidate-scan.ts";
+import type { Candidate, ScanParts } from "./file-candidates.ts";
 
 /** A disk that still has room waits this long for an obstacle to go away. */
 const PATIENCE_MS = 60_000;

@@ -1,4 +1,5 @@
 /** Finds the files in which a purge may have something to delete. Scans bypass the cache of heads, which clients need. */
+
 import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isInternalName, markerOf } from "../../core/base/register-name.ts";
@@ -7,10 +8,11 @@ import { MIB } from "../../core/limits.ts";
 import { newestArchived } from "../../core/register/archived.ts";
 import { isFullPage } from "../../core/store-page.ts";
 import { readableHead } from "../../core/wire/codec.ts";
+import type { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { Replica } from "../replica/replica.ts";
 import { pathPages } from "../replica/store-pages.ts";
 
-/** Heads that are examined in one turn of the event loop, which takes a few milliseconds. */
+/** At most this many heads are examined in one turn of the event loop. */
 const HEADS_PER_PAGE = 256;
 /** The total length of the names that a sequential scan keeps in memory. */
 export const FOUND_CHARACTERS_MAX = MIB;
@@ -18,6 +20,7 @@ export const FOUND_CHARACTERS_MAX = MIB;
 export interface PurgeScan {
   readonly store: NodeStore;
   readonly replica: Pick<Replica, "readBetweenCommits">;
+  readonly slice: TimeSlice;
   /** Whether this node purges the file. */
   readonly isOurs: (name: Path) => boolean;
   readonly isStopped: () => boolean;
@@ -52,7 +55,7 @@ async function scanSequentially({ store, replica, isOurs, isStopped }: PurgeScan
 }
 
 async function* scanByName(scan: PurgeScan, prefix: Path): AsyncGenerator<Path, undefined> {
-  const { store, replica, isOurs, isStopped } = scan;
+  const { store, replica, slice, isOurs, isStopped } = scan;
   const isCandidate = (name: Path): boolean => {
     try {
       return isOurs(name) && !hasOnlyLiveVersion(store.held(name)?.head);
@@ -62,8 +65,19 @@ async function* scanByName(scan: PurgeScan, prefix: Path): AsyncGenerator<Path, 
     }
   };
   if (prefix !== "/") yield* new Set([prefix, markerOf(prefix)]);
-  for await (const names of pathPages(scan, { prefix: markerOf(prefix), pageRows: HEADS_PER_PAGE, isStopped }))
-    yield* await replica.readBetweenCommits(() => names.filter(isCandidate));
+  for await (const names of pathPages(scan, { prefix: markerOf(prefix), pageRows: HEADS_PER_PAGE, isStopped })) {
+    let at = 0;
+    const examineSome = (): Path[] => {
+      const found: Path[] = [];
+      for (const name of names.slice(at)) {
+        if (isCandidate(name)) found.push(name);
+        at += 1;
+        if (slice.isOver()) break;
+      }
+      return found;
+    };
+    while (at < names.length && !isStopped()) yield* await replica.readBetweenCommits(examineSome);
+  }
 }
 
 function hasOnlyLiveVersion(bytes: Uint8Array | undefined): boolean {

@@ -22,10 +22,12 @@ import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import { isOldName, MOVES_MAX, moveOf } from "../../core/wire/rename-record.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
+import { FILES_AT_ONCE, headBytesOf, UNKNOWN_HEAD_BYTES } from "./file-window.ts";
 import { purgeCandidates } from "./purge-scan.ts";
 import { ACCEPT_MS, type RecentPut } from "./recent-puts.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
@@ -36,7 +38,6 @@ export interface PurgeParts extends ChunkCollectorParts {
   readonly tombstones: TombstoneCollector;
 }
 
-const FILES_AT_ONCE = 16;
 const CAUSES_MAX = 5;
 const SKIPPED_MAX = 1_000;
 /** Waits before a tombstone is offered again to replicas that were behind. */
@@ -47,15 +48,20 @@ export class Purge {
   readonly #scope: PurgeScope;
   /** The purge is that of a bucket without a trash. Nobody has asked for it, so it stops if the bucket gets one. */
   readonly #isAutomatic: boolean;
+  /** The prefix is a file, and nothing below it is purged. */
+  readonly #isOneFile: boolean;
+  readonly #slice: TimeSlice;
   readonly #isStopped: () => boolean;
   readonly counts: { -readonly [Name in keyof PurgeCounts]: number } = { ...NOTHING_PURGED };
   readonly skipped = new Set<Path>();
   readonly causes: string[] = [];
 
-  constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false } = {}) {
+  constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false, isOneFile = false } = {}) {
     this.#parts = parts;
     this.#scope = scope;
     this.#isAutomatic = isAutomatic;
+    this.#isOneFile = isOneFile;
+    this.#slice = new TimeSlice(parts.runtime);
     this.#isStopped = isStopped;
   }
 
@@ -67,7 +73,7 @@ export class Purge {
     if (trash || versions) await this.#eachHead(this.#files(absent), absent, (path, head) => this.#purgeFile(path, head));
     if (uploads) await this.#eachHead(this.#internal(["upload", "multipart"]), absent, (name, head) => this.#abort(name, head));
     if (uploads) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#removePart(name, head));
-    await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
+    if (!this.#isOneFile) await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
   }
 
   async #purgeFile(path: Path, head: Head): Promise<void> {
@@ -204,7 +210,7 @@ export class Purge {
     if (this.#scope.dryRun) return;
     const erase = (name: Path, head: Head) => this.#erase(name, head, absent);
     await this.#eachHead(this.#files(absent), absent, erase);
-    await this.#eachHead(this.#internal(["upload", "multipart", "part", "version"]), absent, erase);
+    if (!this.#isOneFile) await this.#eachHead(this.#internal(["upload", "multipart", "part", "version"]), absent, erase);
   }
 
   async #erase(name: Path, seen: Head, absent: readonly NodeNumber[]): Promise<void> {
@@ -231,10 +237,11 @@ export class Purge {
   // ------------------------------------------------------------------------------------------------------------ scans
 
   /** The files that this node works on, without most of those that have nothing to purge. */
-  #files(absent: readonly NodeNumber[]): AsyncIterable<Path> {
+  async *#files(absent: readonly NodeNumber[]): AsyncGenerator<Path, undefined> {
     const { store, replica } = this.#parts;
     const isOurs = (name: Path): boolean => this.#isOurs(name, absent);
-    return purgeCandidates({ store, replica, isOurs, isStopped: this.#isStopped }, this.#scope.prefix);
+    if (this.#isOneFile) yield this.#scope.prefix;
+    else yield* purgeCandidates({ store, replica, slice: this.#slice, isOurs, isStopped: this.#isStopped }, this.#scope.prefix);
   }
 
   /** Whether this node is the first replica of the register that takes part. */
@@ -271,7 +278,12 @@ export class Purge {
       if (stored === undefined) return;
       await work(name, readableHead(stored.head) ?? (await this.#parts.coordinator.settledHead(name, "settle")));
     };
-    await this.#each(names, (name) => name, withHead);
+    await this.#each(
+      names,
+      (name) => name,
+      withHead,
+      (name) => (this.#isOurs(name, absent) ? headBytesOf(store, name) : 0),
+    );
   }
 
   /** A failure is counted, and does not stop the rest. */
@@ -279,6 +291,7 @@ export class Purge {
     items: AsyncIterable<Item>,
     nameOf: (item: Item) => Path,
     work: (item: Item) => Promise<void>,
+    bytesOf: (item: Item) => number = () => UNKNOWN_HEAD_BYTES,
   ): Promise<void> {
     const attempt = async (item: Item): Promise<void> => {
       try {
@@ -289,11 +302,12 @@ export class Purge {
         this.#explain(`${fileOf(nameOf(item))}: ${messageOf(error)}`);
       }
     };
-    await inParallel(this.#untilStopped(items), { count: FILES_AT_ONCE, weight: 0 }, () => 0, attempt);
+    await inParallel(this.#untilStopped(items), FILES_AT_ONCE, bytesOf, attempt);
   }
 
   async *#untilStopped<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item, undefined> {
     for await (const item of items) {
+      await this.#slice.yieldIfDue();
       if (this.#isStopped()) return;
       yield item;
     }

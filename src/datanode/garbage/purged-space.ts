@@ -2,12 +2,14 @@
  * The space of purged candidates whose chunks or shards are still on this disk (P60). It counts as free when automatic purging
  * decides how much more to take. Otherwise each delay of the deletion, as in a network outage, would cost more of the trash.
  */
-import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { FREEING_WAIT_MS } from "../../core/limits.ts";
 import { ownedIn } from "../../core/register/holdings.ts";
 import { chunkOfShard } from "../../core/wire/stripe.ts";
-import { type Candidate, isStored, ownersAt, replicaToAsk, type ScanParts } from "./candidate-scan.ts";
+import { type Candidate, isStored, ownersAt, replicaToAsk, type ScanParts } from "./file-candidates.ts";
+import { FILES_AT_ONCE } from "./file-window.ts";
 
 /** The time in which the stores usually delete released chunks, and their holders the shards. */
 export const COLLECT_MS = 1_500;
@@ -20,7 +22,10 @@ const OVERDUE_MS_MAX = 600_000;
  * because the others may stay just as long, and the whole trash would then be purged in vain.
  */
 const LATE_REPLACED_MAX = 2;
-const CHECKS_AT_ONCE = 16;
+/** Purging does not run further ahead of the deletion of chunks than this, which would free nothing sooner. */
+const LEAVING_MAX = 16_384;
+/** How many candidates one call looks up on disk. They take turns. */
+const LOOKUPS_MAX = 512;
 
 /** Its times are monotonic. */
 interface Leaving {
@@ -34,7 +39,8 @@ interface Leaving {
 
 export class PurgedSpace {
   readonly #parts: ScanParts;
-  #leaving: Leaving[] = [];
+  /** By the key of the candidate. */
+  readonly #leaving = new Map<string, Leaving>();
 
   constructor(parts: ScanParts) {
     this.#parts = parts;
@@ -47,46 +53,60 @@ export class PurgedSpace {
   /** `afterMs` is what is left of the grace for downloads. */
   add(candidate: Candidate, state: "purged" | "unsure", afterMs: number): void {
     const dueMs = this.#nowMs + afterMs;
-    this.#leaving = this.#leaving.filter((one) => one.candidate.key !== candidate.key);
-    this.#leaving.push({ candidate, state, dueMs, checkAtMs: dueMs + (state === "purged" ? RELEASE_MS : COLLECT_MS) });
+    this.#leaving.set(candidate.key, {
+      candidate,
+      state,
+      dueMs,
+      checkAtMs: dueMs + (state === "purged" ? RELEASE_MS : COLLECT_MS),
+    });
+  }
+
+  get isFull(): boolean {
+    return this.#leaving.size >= LEAVING_MAX;
   }
 
   has(state: "unsure" | "overdue"): boolean {
-    return this.#leaving.some((one) => one.state === state);
+    return this.#leaving.values().some((one) => one.state === state);
   }
 
   /** The sizes of the candidates that are known to be deleted by this time (monotonic). */
-  sizesFreedBy(limitMs: number): number[] {
-    return this.#leaving.flatMap(({ candidate, state, dueMs }) =>
-      state === "purged" && dueMs <= limitMs ? [candidate.sizeBytes] : [],
-    );
+  sizesFreedBy(limitMs: number): Iterable<number> {
+    return this.#leaving
+      .values()
+      .flatMap(({ candidate, state, dueMs }) => (state === "purged" && dueMs <= limitMs ? [candidate.sizeBytes] : []));
   }
 
   /** The candidates whose space counts as free. `isTight` says whether chunks have to wait, or are refused. */
   counted({ isTight }: { readonly isTight: boolean }): Candidate[] {
-    this.#leaving = this.#leaving.filter(
-      ({ candidate, state, dueMs }) =>
-        state !== "needed" && this.#nowMs < dueMs + OVERDUE_MS_MAX && isStored(this.#parts, candidate),
-    );
-    const late = this.#leaving.filter(
-      ({ state, dueMs }) => dueMs > this.#nowMs + FREEING_WAIT_MS || (isTight && state === "overdue"),
-    );
+    const nowMs = this.#nowMs;
+    for (const [key, one] of [...this.#leaving.entries().take(LOOKUPS_MAX)]) {
+      const stays = one.state !== "needed" && nowMs < one.dueMs + OVERDUE_MS_MAX && isStored(this.#parts, one.candidate);
+      this.#leaving.delete(key);
+      if (stays) this.#leaving.set(key, one);
+    }
+    const all = [...this.#leaving.values()];
+    const late = all.filter(({ state, dueMs }) => dueMs > nowMs + FREEING_WAIT_MS || (isTight && state === "overdue"));
     const replaced = late.sort((a, b) => b.candidate.sizeBytes - a.candidate.sizeBytes).slice(0, LATE_REPLACED_MAX);
-    return this.#leaving.filter((one) => !replaced.includes(one)).map(({ candidate }) => candidate);
+    return all.filter((one) => !replaced.includes(one)).map(({ candidate }) => candidate);
   }
 
   /** Finds the overdue space that will not become free, for example because a client has copied the version just in time. */
   async checkOverdue(): Promise<void> {
-    const overdue = this.#leaving.filter(
-      ({ candidate, checkAtMs }) => this.#nowMs >= checkAtMs && isStored(this.#parts, candidate),
-    );
+    const nowMs = this.#nowMs;
+    const due = this.#leaving.values().filter(({ checkAtMs }) => nowMs >= checkAtMs);
+    const overdue = [...due.take(LOOKUPS_MAX)].filter(({ candidate }) => isStored(this.#parts, candidate));
     let hasFailed = false; // the other checks would probably wait for the same timeout
-    await forEachConcurrently(overdue, CHECKS_AT_ONCE, async (leaving) => {
-      const isNeeded = hasFailed ? undefined : await this.#isNeeded(leaving.candidate).catch(ignoreFailure);
-      hasFailed ||= isNeeded === undefined;
-      leaving.state = isNeeded ? "needed" : "overdue";
-      leaving.checkAtMs = this.#nowMs + RELEASE_MS;
-    });
+    await inParallel(
+      overdue,
+      FILES_AT_ONCE,
+      ({ candidate }) => candidate.headBytes,
+      async (leaving) => {
+        const isNeeded = hasFailed ? undefined : await this.#isNeeded(leaving.candidate).catch(ignoreFailure);
+        hasFailed ||= isNeeded === undefined;
+        leaving.state = isNeeded ? "needed" : "overdue";
+        leaving.checkAtMs = this.#nowMs + RELEASE_MS;
+      },
+    );
   }
 
   /** The heads are settled, because this replica may have missed the purge. Undefined if the owners are unknown. */

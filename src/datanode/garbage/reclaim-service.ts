@@ -14,6 +14,7 @@ import { type ExemptBuckets, purgeableVersions } from "./exemptions.ts";
 import type { NoTrashCollector } from "./no-trash-collector.ts";
 import type { PurgeParts } from "./purge.ts";
 import { ReadTimes } from "./read-times.ts";
+import type { TrashIndex } from "./trash-index.ts";
 
 /** The memory for dropped versions, and what each takes besides its chunk list. dropped-chunks.ts finds those that do not fit. */
 const DROPPED_BYTES_MAX = 4 * MIB;
@@ -27,6 +28,7 @@ const NOTHING: Reclaimed = { count: 0, afterMs: 0, owners: [] };
 export interface ReclaimParts extends PurgeParts {
   readonly exemptBuckets: ExemptBuckets;
   readonly noTrash: NoTrashCollector;
+  readonly trashIndex: TrashIndex;
 }
 
 interface DroppedVersion {
@@ -80,11 +82,12 @@ export class ReclaimService {
   }
 
   /** @throws QdfsError WRONG_STATE: automatic purging is off; and as a settle does */
-  async answer({ droppedAt, purge, readsOf, ownersOf = [] }: Reclaim): Promise<Reclaimed> {
+  async answer({ droppedAt, purge, readsOf, replacedAfter, ownersOf = [] }: Reclaim): Promise<Reclaimed> {
     const { maps, store } = this.#parts;
     if (!maps.map.policy.autoPurge) throw new QdfsError("WRONG_STATE", "automatic purging is off");
     if (droppedAt) return { ...NOTHING, count: this.#releaseDropped(droppedAt) };
     if (purge) return await this.#purge(purge);
+    if (replacedAfter) return { ...NOTHING, replaced: await this.#parts.trashIndex.page("chunked", replacedAfter) };
     if (readsOf) return this.#readsOf(readsOf);
     return { ...NOTHING, owners: ownersOf.flatMap((chunk) => store.rowsOfChunk(chunk)) };
   }

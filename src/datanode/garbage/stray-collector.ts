@@ -5,8 +5,8 @@
  *
  * A file is a suspect until it has lacked a row for the policy's orphan age. Then:
  * * A shard gets its row back. The shard collector deletes it if no replica needs it (P42).
- * * For chunks, every head at every DataNode is read. A chunk gets a row back for each head that names it. The others are
- *   deleted. If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
+ * * For chunks, every DataNode searches all its heads (head-search.ts). A chunk gets a row back for each head that names it. The
+ *   others are deleted. If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
  *
  * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
  * a store confirms only chunks with a row.
@@ -23,17 +23,18 @@ import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, SCAN_PAGE_MAX } from "../../co
 import { isAbsent } from "../../core/register/ballot.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
-import { type ClusterMap, Want } from "../../core/wire/messages.ts";
+import { chunksOf, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
+import { type ClusterMap, type Scan, type Scanned, Want } from "../../core/wire/messages.ts";
 import { isShardName } from "../../core/wire/stripe.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
+import { searchHeads } from "./head-search.ts";
 import { roundIntervalMs } from "./scheduling.ts";
 
-/** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
+/** The maximum number of unindexed files that are tracked at a time. If there are more, the next listing follows at once. */
 const SUSPECTS_MAX = 16_384;
 /**
  * The files are listed after every start, and then once in this many orphan ages: by default, in time for the daily maintenance.
@@ -72,6 +73,14 @@ export class StrayCollector {
     this.#reading = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
   }
 
+  /** Answers the stray collector of any DataNode. @throws as searchHeads */
+  search(scan: Scan, partitions: () => ReadonlySet<number>): Promise<Scanned> {
+    return searchHeads(this.#parts, scan, () => {
+      this.#requireRunning();
+      return partitions();
+    });
+  }
+
   async #round(): Promise<void> {
     const { maps, runtime, workers } = this.#parts;
     const ages = (runtime.clock.monotonicMs() - this.#listedMs) / orphanAgeMs(maps.map.policy);
@@ -93,7 +102,10 @@ export class StrayCollector {
         this.worker.advance();
         if (this.#isStray(name) && suspects.length < SUSPECTS_MAX) suspects.push(name);
       }
+      if (suspects.length >= SUSPECTS_MAX) break;
     }
+    if (suspects.length >= SUSPECTS_MAX)
+      runtime.log.warn("many files have no index row, so they are examined in several rounds", { filesPerRound: SUSPECTS_MAX });
     this.#suspects = suspects;
     this.#listedMs = runtime.clock.monotonicMs();
   }
@@ -112,7 +124,11 @@ export class StrayCollector {
 
   async #collect(): Promise<void> {
     const { chunkRepair, chunks, runtime, stripes } = this.#parts;
-    const strays = this.#suspects.filter((name) => this.#isStray(name));
+    const strays: ChunkId[] = [];
+    for (const name of this.#suspects) {
+      await this.worker.yieldIfDue();
+      if (this.#isStray(name)) strays.push(name);
+    }
     const strayChunks = new Set(strays.filter((name) => !isShardName(name)));
     const owners: Owners = strayChunks.size === 0 ? new Map() : await this.#ownersOf(strayChunks);
     // Unreferenced files are deleted first, because indexing the others again needs disk space.
@@ -124,7 +140,9 @@ export class StrayCollector {
     }
     for (const rows of owners.values()) await chunkRepair.adopt([...rows.values()]);
     for (const shard of strays) if (isShardName(shard) && this.#isStray(shard)) await stripes.shards.adopt(shard);
+    const mayHaveMore = this.#suspects.length >= SUSPECTS_MAX;
     this.#suspects = [];
+    if (mayHaveMore) await this.#list();
   }
 
   /** The files in the whole cluster that name these chunks. @throws QdfsError if that is not known for sure */
@@ -135,8 +153,9 @@ export class StrayCollector {
     if (nodes.length === 0) throw new QdfsError("CLUSTER_WAITING", "the partitions have no replicas yet");
     for (const node of nodes) await peers.call(node, 0, { sequence: {} }, CONTROL_CALL_MS); // fail before the long work
     const owners: Owners = new Map();
+    const uploads = [...new Set(wanted.values().map((chunk) => partsOfId(chunk).upload))];
     for (const node of nodes) {
-      for await (const owner of this.#pathsAt(node, map)) {
+      for await (const owner of this.#pathsAt(node, map, uploads)) {
         for (const { chunk, sizeBytes, checksum } of await this.#chunksAt(node, map, owner)) {
           if (!wanted.has(chunk)) continue;
           owners.set(chunk, (owners.get(chunk) ?? new Map()).set(owner, { chunk, owner, sizeBytes, checksum }));
@@ -148,13 +167,18 @@ export class StrayCollector {
     return owners;
   }
 
-  async *#pathsAt(node: NodeNumber, map: ClusterMap): AsyncGenerator<Path, undefined> {
+  /** The files at a DataNode that may name one of the uploads. A release before 0.8.0 lists all its files. */
+  async *#pathsAt(node: NodeNumber, map: ClusterMap, naming: readonly string[]): AsyncGenerator<Path, undefined> {
+    const { clock } = this.#parts.runtime;
     const of = map.partitions.flatMap((one, partition) => (isReplica(one, node) ? [{ partition, number: one.number }] : []));
     let after = "";
     do {
-      const scan = { of, chunks: false, after, limit: SCAN_PAGE_MAX };
+      this.#requireRunning();
+      const beganMs = clock.monotonicMs();
+      const scan = { of, chunks: false, after, limit: SCAN_PAGE_MAX, naming };
       const { scanned } = await this.#parts.peers.call(node, 0, { scan }, CONTROL_CALL_MS);
       if (!scanned) throw new QdfsError("BAD_REQUEST", `${nodeName(node)} has not listed its files`);
+      await this.worker.pause(clock.monotonicMs() - beganMs); // this leaves half of its time to clients
       yield* scanned.paths;
       after = scanned.next;
     } while (after !== "");

@@ -107,6 +107,7 @@ test.each([
   const collect = mock();
   const dropped = new DroppedChunks({
     runtime,
+    store: { rowsOfChunk: () => [] },
     orphans: { collect, recentPuts: { of: () => stage && { stage, quietMs: runtime.clock.monotonicMs() } } },
     release: { isScheduled: () => isScheduled, keptAliveAtMs: () => -Infinity },
     unfinishedPuts: new UnfinishedPuts(runtime.clock, unfinished, () => HOUR_MS),
@@ -115,7 +116,10 @@ test.each([
     expect(collect).not.toHaveBeenCalled();
     runtime.advance(spanMs);
     dropped.beginScan({ isFull });
-    await dropped.examine({ key: "", owner: "/f", rows: [{ chunk: `${UPLOAD}-0`, sizeBytes: 1 }] }, headOf(versionOf(version)));
+    await dropped.examine(
+      { key: "", owner: "/f", rows: [{ chunk: `${UPLOAD}-0`, owner: "/f", sizeBytes: 1 }] },
+      headOf(versionOf(version)),
+    );
   }
   expect(collect).toHaveBeenCalledTimes(count);
 });
@@ -214,7 +218,7 @@ test("a file does not give way if its chunks have left the disk since the scan",
   const { cluster, purgedAfter } = await lowDisk();
   await purgedAfter(25_000);
   using _ = spyOn(cluster.disk(1).store, "rowsOfChunk").mockReturnValue([]);
-  using _scan = spyOn(CandidateScan.prototype, "chunks").mockImplementation(silence);
+  using _scan = spyOn(CandidateScan.prototype, "run").mockImplementation(silence);
   expect(await purgedAfter(10_000)).toEqual([]);
 });
 

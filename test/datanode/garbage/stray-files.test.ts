@@ -1,10 +1,12 @@
 /** Chunk and shard files without a row in the index are deleted only if nothing needs them. */
+
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { once } from "../../../src/core/base/bytes.ts";
 import { checksumOf, warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
+import { StrayCollector } from "../../../src/datanode/garbage/stray-collector.ts";
 import { Peers } from "../../../src/datanode/membership/peers.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -63,6 +65,11 @@ test("a chunk file stays as long as a head that might name it cannot be read", a
   await start({ n: 1, w: 1, r: 1 });
   await restartWithStray();
   {
+    using _list = spyOn(StrayCollector.prototype, "search").mockResolvedValue({
+      paths: cluster.disk(1).store.pathsAfter("", 9),
+      chunks: [],
+      next: "",
+    });
     using _ = interceptAnswers((answer) => (answer.held ? { held: { ...answer.held, head: Uint8Array.of(255) } } : answer));
     cluster.runtime.advance(3 * AGE_MS);
     expect(namesAt(1)).toContain(STRAY);

@@ -14,8 +14,10 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "current-version-purged",
     "a current version is purged like an old one",
     1,
-    edit("candidate-scan", "if (version === head.current) return undefined;", ""),
-    edit("candidate-scan", "purgeable.includes(one)", "purgeable.includes(one) || one === head.current"),
+    edit("file-candidates", "of head.history.values()", "of versionsOf(head).values()"),
+    edit("file-candidates", "|| inCurrent(chunk) !== undefined", ""),
+    edit("file-candidates", "if (version === head.current) return undefined;", ""),
+    edit("file-candidates", "purgeable.includes(one)", "purgeable.includes(one) || one === head.current"),
     edit(
       "reclaim-service",
       "let isEmptied = false;",
@@ -70,7 +72,7 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "deleted-download-cut-off",
     "a file that was just deleted gets no grace for downloads",
     1,
-    edit("candidate-scan", "isInline(version) ? 0 :", "version ? 0 :"),
+    edit("file-candidates", "isInline(version) ? 0 :", "version ? 0 :"),
     edit("reclaim-service", "return mayBeRead ? graceMs : Math.max(", "return mayBeRead ? graceMs : 0 * Math.max("),
   ),
   bug(
@@ -89,7 +91,7 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "purged-without-relief",
     "a deleted file is purged although a current version shares its chunks",
     1,
-    edit("candidate-scan", "if (target === undefined) return undefined;", "if (target === undefined) continue;"),
+    edit("file-candidates", "if (target === undefined) stored.targets = undefined;", "if (target === undefined) continue;"),
   ),
   bug("writer-does-not-wait", "a write fails while space is being freed", 1, edit("auto-purge", "{ isFreeing: true }", "{}")),
 ];

@@ -40,16 +40,16 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/garbage/read-times.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["reads at former replicas are ignored", "moves !== this.#moves", "false", "have moved"],
   ]),
-  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/file-candidates.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["the scan takes exempt versions", "purgeable.includes(one)", "true", "frees nothing"],
     [
       "a file gives way although its chunks are shared",
-      "if (target === undefined) return undefined;",
+      "if (target === undefined) stored.targets = undefined;",
       "if (target === undefined) continue;",
       "frees nothing",
     ],
   ]),
-  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/auto-purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/file-candidates.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["a shard gives way while a replica is down", "peers.doubtful(node)", "false", "shards give way"],
   ]),
   ...disabledGuards("src/datanode/garbage/auto-purge.ts", "test/datanode/garbage/auto-purge.test.ts", [
@@ -68,11 +68,19 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a file gives way although its chunks have left", "!isStored(this.#parts, candidate)", "false", "have left"],
     ["newer files give way for blocked ones", "if (!this.#waitsForObstacle())", "if (true)", "out of reach"],
     ["newer files give way after an incomplete scan", "this.#missedNodes !== undefined", "false", "out of reach"],
-    ["a few small files give way", "small.totalBytes >= smallBytesMin ?", "true ?", "few small"],
+    ["a few small files give way", "smallBytes < smallBytesMin", "false", "few small"],
     ["purging begins before the disk is low on bytes", "(this.#isLowOnBytes ? goalBytes : lowBytes)", "goalBytes", "thresholds"],
     ["purging begins before the disk is low on inodes", "(this.#isLowOnInodes ? goal : low)", "goal", "thresholds"],
     ["more gives way than is needed for inodes", "missing.inodes -= candidate.inodes;", "", "thresholds"],
     ["space that the file system reports late is purged again", "spareBytes + unreportedBytes", "spareBytes", "late in"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/head-search.ts", "test/datanode/garbage/purging-work.test.ts", [
+    ["the search for a stray file skips old versions", "versionsOf(head)", "[head.current]", "stray"],
+    ["the search for a stray file skips damaged heads", "head === undefined ||", "head !== undefined &&", "stray"],
+    ["the search for a stray file ends after a page", "through >= store.sequence", "true", "stray"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/purging-work.test.ts", [
+    ["the old versions at an older release are passed over", 'this.#indexes = "missing";', "continue;", "order holds"],
   ]),
   ...disabledGuards("src/datanode/garbage/dropped-chunks.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     [
