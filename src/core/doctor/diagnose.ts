@@ -28,6 +28,7 @@ import { unservedDirectoryFindings } from "./unserved-directory.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings, webhookFormatFindings } from "./webhooks.ts";
 import { windowFindings } from "./windows.ts";
+import { workerFindings } from "./workers.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
   const looks = [
@@ -52,6 +53,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     quotaFindings,
     unboundRuleFindings,
     windowFindings,
+    workerFindings,
     unfinishedRestoreFindings,
     pausedRuleFindings,
     bucketNameFindings,

@@ -677,6 +677,8 @@ export interface Release {
   readonly afterMs: number;
   /** a keep-alive: the puts of these other uploads still need their chunks (P60) */
   readonly running?: readonly string[];
+  /** the chunks of these other uploads are watched for the orphan age */
+  readonly suspects?: readonly string[];
 }
 
 /** A step of automatic purging (P60). Exactly one field is set. */
@@ -1987,6 +1989,8 @@ export interface WorkerReport {
   readonly lastError?: string;
   /** how long before this report it failed */
   readonly lastErrorAgeMs?: number;
+  /** for how long it has not caught up with the work that is due */
+  readonly overdueMs?: number;
 }
 
 /** A batch of an audit log. */

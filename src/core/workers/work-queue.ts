@@ -5,6 +5,7 @@
 
 import { backoffMs } from "../base/concurrency/backoff.ts";
 import type { Cancel } from "../ports.ts";
+import { Backlog } from "./backlog.ts";
 import type { Worker, WorkerOptions } from "./worker.ts";
 import type { Workers } from "./workers.ts";
 
@@ -32,6 +33,7 @@ interface Entry {
 export class WorkQueue<Key> {
   readonly worker: Worker;
   readonly #options: WorkQueueOptions<Key>;
+  readonly #backlog: Backlog;
   readonly #delayed = new Map<Key, Entry>();
   readonly #ready = new Map<Key, Entry>();
   readonly #running = new Map<Key, Entry>();
@@ -40,7 +42,13 @@ export class WorkQueue<Key> {
 
   constructor(workers: Workers, options: WorkQueueOptions<Key>) {
     this.#options = options;
-    this.worker = workers.add({ name: options.name, unit: options.unit, remaining: () => this.size });
+    this.worker = workers.add({
+      name: options.name,
+      unit: options.unit,
+      remaining: () => this.size,
+      overdueMs: () => this.#backlog.overdueMs,
+    });
+    this.#backlog = new Backlog(this.worker.runtime.clock);
   }
 
   get size(): number {
@@ -121,7 +129,7 @@ export class WorkQueue<Key> {
 
   #startAttempts(): void {
     for (const [key, entry] of this.#ready) {
-      if (!this.worker.isStopped && this.#running.size >= this.#options.inFlight) return;
+      if (!this.worker.isStopped && this.#running.size >= this.#options.inFlight) break;
       this.#ready.delete(key);
       if (this.worker.isStopped) tell(entry, false);
       else {
@@ -129,6 +137,7 @@ export class WorkQueue<Key> {
         this.worker.track(this.#attempt(key, entry));
       }
     }
+    this.#backlog.setBehind(this.#ready.size > 0);
   }
 
   async #attempt(key: Key, entry: Entry): Promise<void> {

@@ -45,6 +45,8 @@ export interface WorkerOptions {
   readonly hasClients?: () => boolean;
   /** How many units of work are known to be left. */
   readonly remaining?: () => number;
+  /** For how long the worker has not caught up with the work that is due (backlog.ts). */
+  readonly overdueMs?: () => number;
 }
 
 export class Worker {
@@ -225,6 +227,7 @@ export class Worker {
       unit,
       done: this.#done,
       remaining,
+      overdueMs: Math.max(0, Math.round(this.#options.overdueMs?.() ?? 0)),
       failures: this.#failures,
       lastError: last?.message ?? "",
       lastErrorAgeMs: last === undefined ? 0 : Math.round(this.runtime.clock.monotonicMs() - last.atMs),

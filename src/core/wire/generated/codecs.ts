@@ -1263,7 +1263,7 @@ function writeErase(w: DirectWriter, m: Message): void {
   if (m.remove != null) w.uint32(32).bool(m.remove);
 }
 function readRelease(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", uploads: [], afterMs: 0, running: [] };
+  const m: Message = { path: "", uploads: [], afterMs: 0, running: [], suspects: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1271,6 +1271,7 @@ function readRelease(r: StrictReader, outer: number): Message {
       case 18: m.uploads.push(r.string()); break;
       case 24: m.afterMs = r.uint32(); break;
       case 34: m.running.push(r.string()); break;
+      case 42: m.suspects.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1282,6 +1283,7 @@ function writeRelease(w: DirectWriter, m: Message): void {
   if (m.uploads != null) for (const value of m.uploads) w.uint32(18).string(value);
   if (m.afterMs != null) w.uint32(24).uint32(m.afterMs);
   if (m.running != null) for (const value of m.running) w.uint32(34).string(value);
+  if (m.suspects != null) for (const value of m.suspects) w.uint32(42).string(value);
 }
 function readReclaim(r: StrictReader, outer: number): Message {
   const m: Message = { droppedAt: 0, purge: null, readsOf: null, ownersOf: [], replacedAfter: null };
@@ -3714,7 +3716,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0 };
+  const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0, overdueMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3726,6 +3728,7 @@ function readWorkerReport(r: StrictReader, outer: number): Message {
       case 48: m.failures = r.uint64(); break;
       case 58: m.lastError = r.string(); break;
       case 64: m.lastErrorAgeMs = r.uint64(); break;
+      case 72: m.overdueMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -3741,6 +3744,7 @@ function writeWorkerReport(w: DirectWriter, m: Message): void {
   if (m.failures != null) w.uint32(48).uint64(m.failures);
   if (m.lastError != null) w.uint32(58).string(m.lastError);
   if (m.lastErrorAgeMs != null) w.uint32(64).uint64(m.lastErrorAgeMs);
+  if (m.overdueMs != null) w.uint32(72).uint64(m.overdueMs);
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
