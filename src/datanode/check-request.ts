@@ -155,8 +155,8 @@ export function checkRecheck({ chunks: suspects, shards, copies = [] }: Recheck)
 }
 
 /** @throws QdfsError BAD_PATH, BAD_REQUEST */
-export function checkRelease({ path, uploads: released, running = [] }: Release): void {
-  const uploads = [...released, ...running];
+export function checkRelease({ path, uploads: released, running = [], suspects = [] }: Release): void {
+  const uploads = [...released, ...running, ...suspects];
   checkedName(path);
   if (uploads.length > CHUNKS_MAX) throw bad(`${uploads.length} uploads to release, but at most ${CHUNKS_MAX} are allowed`);
   if (!uploads.every((upload) => ID.test(upload))) throw bad("the id of an upload must have 16 hex digits");

@@ -26,7 +26,7 @@ const COLUMNS: readonly Column<WorkerRow>[] = [
 
 export function workerRows({ nodes, supernodes = [] }: StatusReply): readonly WorkerRow[] {
   const rowsOf = (node: string, workers: readonly WorkerReport[] = []): readonly WorkerRow[] =>
-    workers.map(({ name, state, unit, done, remaining, failures = 0, lastError = "", lastErrorAgeMs = 0 }) => ({
+    workers.map(({ name, state, unit, done, remaining, failures = 0, lastError = "", lastErrorAgeMs = 0, overdueMs = 0 }) => ({
       node,
       name,
       state,
@@ -36,6 +36,7 @@ export function workerRows({ nodes, supernodes = [] }: StatusReply): readonly Wo
       failures,
       lastError,
       lastErrorAgeMs,
+      overdueMs,
     }));
   return [
     ...supernodes.flatMap(({ number, workers }) => rowsOf(superNodeName(number), workers)),

@@ -58,6 +58,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   readonly #leaving = new Map<ChunkId, Promise<unknown>>();
   /** The index rows that are marked for deletion ("doomed", P22), by name. This node no longer confirms that it holds them. */
   readonly #doomed: Map<string, OwnedChunk>;
+  /** The sizes of the chunks whose rows are all marked. Every heartbeat reports them, so they are not looked up each time. */
+  readonly #doomedSizes = new Map<ChunkId, number>();
   #onArrival: (row: OwnedChunk) => void = () => undefined;
   #onConfirm: (confirm: Confirm) => void = () => undefined;
   /** Counters since the process started: uploads and downloads of chunks, and additions and removals of chunks. */
@@ -69,6 +71,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     this.#checks = new FileChecks(parts);
     this.bad = new BadCopies({ ...parts, checks: this.#checks, isDoomed: (row) => this.isDoomed(row) });
     this.#doomed = new Map(parts.store.doomed().map((row) => [rowName(row), row]));
+    this.#recountDoomed(this.#doomed.values());
   }
 
   /** `run` is called when a chunk is put here. */
@@ -372,15 +375,19 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   /** The number and size of the chunks whose index rows are all marked for deletion. */
   get doomed(): { readonly chunks: number; readonly sizeBytes: number } {
-    const ids = new Set([...this.#doomed.values()].map(({ chunk }) => chunk));
-    let [chunks, sizeBytes] = [0, 0];
-    for (const chunk of ids) {
+    return { chunks: this.#doomedSizes.size, sizeBytes: this.#doomedSizes.values().reduce((sum, size) => sum + size, 0) };
+  }
+
+  get doomedRows(): number {
+    return this.#doomed.size;
+  }
+
+  #recountDoomed(changed: Iterable<OwnedChunk>): void {
+    for (const { chunk } of changed) {
       const rows = this.#parts.store.rowsOfChunk(chunk);
-      if (!rows.every((row) => this.isDoomed(row))) continue;
-      chunks += 1;
-      sizeBytes += rows[0]?.sizeBytes ?? 0;
+      if (rows[0] !== undefined && rows.every((row) => this.isDoomed(row))) this.#doomedSizes.set(chunk, rows[0].sizeBytes);
+      else this.#doomedSizes.delete(chunk);
     }
-    return { chunks, sizeBytes };
   }
 
   /**
@@ -389,6 +396,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    */
   async doom(rows: readonly OwnedChunk[]): Promise<void> {
     for (const row of rows) this.#doomed.set(rowName(row), row);
+    this.#recountDoomed(rows);
     for (const { chunk } of rows) if (this.bad.neededRow(chunk) === undefined) this.bad.giveUp(chunk);
     await this.#parts.replica.write({ doomed: rows });
   }
@@ -397,6 +405,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   async spare(rows: readonly OwnedChunk[]): Promise<void> {
     if (this.#doomed.size === 0) return;
     const spared = rows.filter((row) => this.#doomed.delete(rowName(row)));
+    for (const { chunk } of spared) this.#doomedSizes.delete(chunk);
     if (spared.length > 0) await this.#parts.replica.write({ spared });
     for (const { chunk } of spared) this.bad.spare(chunk);
   }
@@ -427,6 +436,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   async drop(rows: readonly OwnedChunk[], commit: () => Promise<void>): Promise<void> {
     const chunks = [...new Set(rows.map(({ chunk }) => chunk))];
     await this.#leave(chunks, this.#parts.stripeRecords.during(chunks, commit));
+    this.#recountDoomed(rows.filter(({ chunk }) => this.#doomedSizes.has(chunk)));
   }
 
   /** Waits for the commit, and then deletes the files of those chunks that no longer need them. */

@@ -35,7 +35,7 @@ export interface DeciderParts {
 /** The versions that a change deletes permanently, by a discard, an overwrite in a bucket without a trash, or an upload's end. */
 export interface DroppedVersions {
   readonly versions: readonly Version[];
-  /** "expired": retention has dropped them. That is reported only while automatic purging is on. */
+  /** "expired": retention has dropped them. */
   readonly reason: "discarded" | "replaced" | "upload-ended" | "expired";
   /** Whether the file is deleted, and its tombstone may be erased without waiting for the grace period. */
   readonly isErasable: boolean;
@@ -156,7 +156,7 @@ export class Decider {
     };
     const decision = decide(base, this.#mutate, terms, besides);
     this.dropped = undefined;
-    if (decision.kind === "changed" && policy.autoPurge && decision.head.history.length <= base.history.length)
+    if (decision.kind === "changed" && decision.head.history.length <= base.history.length)
       this.dropped = droppedBy(base, decision.head, "expired");
     if (decision.kind === "changed" && hasNoTrash) this.dropped = droppedBy(base, decision.head, "replaced");
     if (decision.kind === "changed" && this.#mutate.remove && isMultipart(this.#path)) this.dropped = UPLOAD_ENDED;

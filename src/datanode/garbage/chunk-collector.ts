@@ -2,10 +2,9 @@
  * Collects chunks that no version names (P22). They are left by versions that retention dropped, by erased files, and by clients
  * that died during a put. Each store collects its own chunks.
  *
- * A file can share chunks with others, so what is collected are rows of the chunk index: a chunk and one of its owners. A store
- * goes through the index and reads the owner's head from any replica. A row whose chunk this head does not name is an orphan.
- * That is only a suspicion: the answer may be old, or the put may be under way. If the row stays an orphan for the policy's time,
- * and no other chunk of its upload arrives, the store does this:
+ * A file can share chunks with others, so what is collected are rows of the chunk index: a chunk and one of its owners. A row
+ * that its owner's head at some replica does not name is only a suspect: the answer may be old, or the put may be under way.
+ * orphan-watch.ts, a release or a purge decides when it is time. The store then does this, once for all such rows of an owner:
  * 1. It marks the row as doomed, on disk. From now on it does not confirm the chunk to this owner's coordinators (P21).
  * 2. A coordinator settles the owner's head with a real prepare and accept.
  * 3. If no version in that head names the chunk, and the row is still doomed, the store deletes it. The chunk's bytes are
@@ -31,50 +30,44 @@
  * again after a put had spared it, and the first would delete it on the strength of its earlier settle.
  */
 
-import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
-import type { Path } from "../../core/base/ids.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { inSlices } from "../../core/base/concurrency/slices.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
-import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
-import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, SCAN_PAGE_MAX } from "../../core/limits.ts";
-import type { Runtime } from "../../core/ports.ts";
-import { ownedIn } from "../../core/register/holdings.ts";
-import { partsOfId } from "../../core/wire/extents.ts";
+import type { ChunkRow } from "../../core/datanode-ports.ts";
+import { MIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { historyBytes } from "../../core/register/history-room.ts";
+import { ownedIn, versionsOf } from "../../core/register/holdings.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { shardBytesOf } from "../../core/wire/stripe.ts";
-import { RateLimit } from "../../core/workers/rate-limit.ts";
+import { BATCH } from "../../core/workers/batches.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import type { Workers } from "../../core/workers/workers.ts";
-import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
-import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
-import type { Replica } from "../replica/replica.ts";
 import { chunkPages } from "../replica/store-pages.ts";
+import { type Collector, OrphanWatch, type OrphanWatchParts } from "./orphan-watch.ts";
+import { groupByOwner, HEAD_READS_AT_ONCE, type OwnedRows, rowsOfUploads, uploadOf } from "./owned-rows.ts";
 import { RecentPuts } from "./recent-puts.ts";
-import { roundIntervalMs } from "./scheduling.ts";
+import { type SuspectRows, SuspectScan } from "./suspect-scan.ts";
 import type { UnfinishedPuts } from "./unfinished-puts.ts";
 
-/** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
-const ORPHANS_WATCHED_MAX = 16_384;
-/** The counts are not stored. So after a restart, the first round begins this soon, instead of after a whole interval. */
-const FIRST_ROUND_MS = 5_000;
+/** The rows of one owner that a commit marks or deletes. Each may be on a page of its own, and counts as `ROW_WRITE_BYTES`. */
+const ROWS_PER_COMMIT = 256;
+const ROW_WRITE_BYTES = 2_048;
+/** Marks are also kept in memory. Beyond this many, rows whose owner cannot be settled lose theirs until the next attempt. */
+const MARKS_KEPT_MAX = 65_536;
 
-export interface ChunkCollectorParts {
-  readonly runtime: Runtime;
+export interface ChunkCollectorParts extends OrphanWatchParts {
   readonly clusterTime: ClusterTime;
-  readonly store: NodeStore;
-  readonly maps: AdoptedMap;
   readonly peers: Peers;
-  readonly replica: Replica;
   readonly coordinator: Coordinator;
-  readonly chunks: ChunkStore;
   readonly unfinishedPuts: UnfinishedPuts;
-  readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -85,47 +78,27 @@ export interface Group {
   readonly rows: ChunkRow[];
 }
 
-interface Orphan {
-  /** Monotonic. */
-  readonly sinceMs: number;
-  /** The space that deleting the rows would free. */
-  chunks: number;
-  sizeBytes: number;
-}
-
-export class ChunkCollector {
+export class ChunkCollector implements Collector {
   readonly #parts: ChunkCollectorParts;
+  readonly watch: OrphanWatch;
   readonly worker: Worker;
-  readonly #rate: RateLimit;
-  /** The unreferenced chunks that were found so far, by upload and owner. */
-  readonly #orphans = new Map<string, Orphan>();
-  /** The keys of the orphans that were seen in the current round. */
-  readonly #met = new Set<string>();
-  /** A lock for each upload whose chunks are being collected, with the callers that wait for it. */
-  readonly #collecting = new Map<string, (() => void)[]>();
+  /** A lock for each upload whose chunks are being collected. It resolves when it is released. */
+  readonly #locks = new Map<string, Promise<void>>();
+  readonly #headReads = new Semaphore(HEAD_READS_AT_ONCE);
+  /** Bounds the bytes that concurrent collections write. A settle writes the whole head. */
+  readonly #writeBytes = new Semaphore(BATCH.bytesMax);
+  readonly #headBytes = new BoundedCache<Path, number>(MIB, (_, owner) => 64 + owner.length);
   readonly recentPuts: RecentPuts;
-  /** What unfinished uploads own: as found in the last round, and so far in the current one. */
-  unfinished = { chunks: 0, sizeBytes: 0 };
-  #unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
-  #roundBeganMs = 0;
-  /** Whether the chunks from before the start have not all been examined yet. */
-  isCounting = false;
   collectedCount = 0;
   collectedBytes = 0;
 
   constructor(parts: ChunkCollectorParts) {
     this.#parts = parts;
-    this.worker = parts.workers.add({
-      name: "chunk-collector",
-      unit: "uploads",
-      step: () => this.#round(),
-      intervalMs: () => roundIntervalMs(orphanAgeMs(parts.maps.map.policy)),
-      remaining: () => this.#orphans.size,
-    });
-    this.#rate = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
+    this.watch = new OrphanWatch(parts, this);
+    this.worker = this.watch.worker;
     this.recentPuts = new RecentPuts(parts.runtime.clock);
     parts.chunks.onArrival((row) => {
-      this.#orphans.delete(keyOf(row)); // its upload is alive
+      this.watch.forget(row.owner, uploadOf(row)); // its upload is alive
       this.recentPuts.note(keyOf(row), "arrived");
       if (!isUpload(row.owner) && this.recentPuts.of(keyOf(row))?.stage === "uploading") parts.unfinishedPuts.add(uploadOf(row));
     });
@@ -136,21 +109,30 @@ export class ChunkCollector {
     });
   }
 
-  start(): void {
-    const { maps, store } = this.#parts;
-    this.isCounting = store.copyBytes() + store.shardUsage().sizeBytes > 0;
-    if (this.isCounting && roundIntervalMs(orphanAgeMs(maps.map.policy)) > FIRST_ROUND_MS) this.worker.schedule(FIRST_ROUND_MS);
-    else this.worker.start();
+  /** Scans the whole index for rows of wanted owners that may be garbage. `beforeRead` can delay the read of each head. */
+  scan(isWanted: (owner: Path) => boolean, beforeRead?: () => Promise<void>): AsyncGenerator<readonly SuspectRows[], undefined> {
+    return new SuspectScan(this.#parts, {
+      isWanted: (row) => isWanted(row.owner) && this.#isOurs(row),
+      isDoomed: (row) => this.#parts.chunks.isDoomed(row),
+      isStopped: () => this.worker.isStopped,
+      readHead: async (owner, use) => {
+        await beforeRead?.();
+        this.worker.advance();
+        return await this.#readHead(owner, use);
+      },
+    }).pages();
   }
 
-  /** Chunks that none of their owners named when they were last checked. */
-  get orphans(): { readonly chunks: number; readonly sizeBytes: number } {
-    let [chunks, sizeBytes] = [0, 0];
-    for (const orphan of this.#orphans.values()) {
-      chunks += orphan.chunks;
-      sizeBytes += orphan.sizeBytes;
-    }
-    return { chunks, sizeBytes };
+  /** The result of `scan`, grouped by owner. It includes all rows of unfinished uploads, and of owners that cannot be read. */
+  suspects(isWanted: (owner: Path) => boolean): AsyncGenerator<OwnedRows, undefined> {
+    return groupByOwner(rowsIn(this.scan(isWanted)));
+  }
+
+  /** The rows here of these uploads whose owner is wanted, grouped by owner. */
+  rowsOf(uploads: readonly string[], isWanted: (owner: Path) => boolean): AsyncGenerator<OwnedRows, undefined> {
+    return groupByOwner(
+      rowsOfUploads(this.#parts, this.worker.slice, uploads, (row) => isWanted(row.owner) && this.#isOurs(row)),
+    );
   }
 
   /** The rows here of one upload, or of all if it is "", whose owner is wanted. An upload with many rows has several groups. */
@@ -186,76 +168,36 @@ export class ChunkCollector {
   }
 
   /** The owner's head at any replica, and the rows that it does not name. @throws QdfsError QUORUM_UNAVAILABLE */
-  async unnamedIn({ owner, rows }: Group): Promise<{ readonly head: Head; readonly rows: ChunkRow[] }> {
-    const head = await anyHead(this.#parts, owner);
-    if (head === undefined) throw new QdfsError("QUORUM_UNAVAILABLE", "none of its replicas answers");
-    const isOwned = ownedIn(owner, head);
-    return { head, rows: rows.filter(({ chunk }) => !isOwned(chunk)) };
-  }
-
-  /** Goes through the chunk index once. */
-  async #round(): Promise<void> {
-    const { runtime, workers } = this.#parts;
-    if (this.#orphans.size === 0 && !workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) return;
-    this.#roundBeganMs = runtime.clock.monotonicMs();
-    this.#met.clear();
-    this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
-    for await (const groups of this.#groupsByUpload("", () => true)) await this.#examineUpload(groups);
-    if (this.worker.isStopped) return;
-    this.isCounting = false;
-    this.unfinished = this.#unfinishedSoFar;
-    for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
-  }
-
-  async #examineUpload(groups: readonly Group[]): Promise<void> {
-    const unowned = new Set<ChunkRow>();
-    for (const group of groups) await this.#examine(group, unowned);
-    // A chunk's bytes go with its last row. So it counts once, and only if no owner needs it.
-    const all = groups.flatMap(({ rows }) => rows);
-    const passed = new Set(all.filter((row) => !unowned.has(row)).map(({ chunk }) => chunk));
-    for (const { key, rows } of groups) {
-      const orphan = this.#orphans.get(key);
-      if (orphan === undefined || !rows.some((row) => unowned.has(row))) continue;
-      const freed = rows.filter(({ chunk }) => !passed.has(chunk));
-      for (const { chunk } of freed) passed.add(chunk);
-      [orphan.chunks, orphan.sizeBytes] = [freed.length, freed.reduce((sum, row) => sum + this.#spaceOf(row), 0)];
-    }
-  }
-
-  /** Adds the rows whose chunk the owner does not name to `unowned`, and collects them when it is time. */
-  async #examine({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
-    const { chunks, runtime } = this.#parts;
-    const rows = all.filter((row) => this.#isOurs(row));
-    if (this.worker.isStopped || rows.length === 0) return;
-    await this.#rate.spend(1);
-    this.worker.advance();
-    try {
-      const head = await anyHead(this.#parts, owner);
-      if (head === undefined) {
-        if (this.#orphans.has(key)) this.#met.add(key);
-        return;
-      }
+  async unnamedIn({ owner, rows }: OwnedRows): Promise<{ readonly head: Head; readonly rows: ChunkRow[] }> {
+    const found = await this.#readHead(owner, (head) => {
       const isOwned = ownedIn(owner, head);
-      const orphans = rows.filter(({ chunk }) => !isOwned(chunk));
-      const owned = rows.filter(({ chunk }) => isOwned(chunk));
-      for (const row of orphans) unowned.add(row);
-      if (isUpload(owner)) {
-        this.#unfinishedSoFar.chunks += owned.length;
-        this.#unfinishedSoFar.sizeBytes += bytesIn(owned);
-      }
-      await chunks.spare(owned);
-      if (orphans.length === 0) this.#orphans.delete(key);
-      else if (this.#isDue(key, orphans)) await this.collect({ key, owner, rows: orphans });
-    } catch (error) {
-      this.worker.recordOrThrow(error);
-      runtime.log.debug("orphaned chunks are not collected yet", { owner, why: messageOf(error) });
-    }
+      this.#headBytes.set(
+        owner,
+        versionsOf(head).reduce((sum, version) => sum + historyBytes(version), 0),
+      );
+      return { head, rows: rows.filter(({ chunk }) => !isOwned(chunk)) };
+    });
+    if (found === undefined) throw new QdfsError("QUORUM_UNAVAILABLE", "none of the file's replicas answers");
+    return found;
+  }
+
+  /** As `unnamedIn`, for callers that should not keep a large head in memory. */
+  async unnamedRows(group: OwnedRows): Promise<readonly ChunkRow[]> {
+    return (await this.unnamedIn(group)).rows;
+  }
+
+  #readHead<Result>(owner: Path, use: (head: Head) => Result): Promise<Result | undefined> {
+    const { slice } = this.worker;
+    return this.#headReads.run(async () => {
+      const head = await slice.run(() => anyHead(this.#parts, owner));
+      return head && (await slice.run(() => use(head)));
+    });
   }
 
   /**
    * The space that a chunk takes here, and this replica's share of its shards. Their holders delete these a little later (P42).
    */
-  #spaceOf({ chunk, sizeBytes }: ChunkRow): number {
+  spaceOf({ chunk, sizeBytes }: ChunkRow): number {
     const { maps, store } = this.#parts;
     const recorded = store.stripeOf(chunk);
     if (recorded === undefined) return sizeBytes;
@@ -263,55 +205,69 @@ export class ChunkCollector {
     return (hasCopy ? sizeBytes : 0) + Math.round((shardBytesOf(stripe) * stripe.holders.length) / maps.map.policy.n);
   }
 
-  #isDue(key: string, rows: readonly ChunkRow[]): boolean {
-    const { runtime, maps, chunks } = this.#parts;
-    const nowMs = runtime.clock.monotonicMs();
-    const orphan = this.#orphans.get(key) ?? { sinceMs: nowMs, chunks: 0, sizeBytes: 0 };
-    if (!this.#orphans.has(key) && this.#orphans.size >= ORPHANS_WATCHED_MAX) return false;
-    this.#orphans.set(key, orphan);
-    this.#met.add(key);
-    // Rows that were marked for deletion before a restart have already waited long enough.
-    return nowMs - orphan.sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
-  }
-
   /**
-   * Marks the rows for deletion, settles their owner, and deletes the rows that it does not reference (P22).
-   * @throws QdfsError if the owner cannot be settled; the rows then stay marked
+   * Marks the rows for deletion, settles their owner once, and deletes the rows that it does not reference (P22).
+   * @throws QdfsError if the owner cannot be settled; the rows may then stay marked
    */
-  async collect({ key, owner, rows: suspected }: Group): Promise<void> {
-    const { chunks, store } = this.#parts;
-    if (suspected[0] === undefined) return;
-    const upload = uploadOf(suspected[0]);
+  async collect({ owner, rows }: OwnedRows): Promise<void> {
+    if (rows.length === 0) return;
     assert(
-      suspected.every((row) => row.owner === owner),
+      rows.every((row) => row.owner === owner),
       "rows are deleted only after their own owner is settled",
     );
-    assert(
-      suspected.every((row) => uploadOf(row) === upload),
-      "rows are deleted only under the lock of their own upload",
-    );
-    const waiting = this.#collecting.get(upload);
-    if (waiting === undefined) this.#collecting.set(upload, []);
-    else await new Promise<void>((go) => waiting.push(go));
+    const uploads = new Set(rows.map(uploadOf));
+    const writeBytes = (this.#headBytes.get(owner) ?? 0) + Math.min(rows.length, ROWS_PER_COMMIT) * ROW_WRITE_BYTES;
+    await this.#withLocks(uploads, () => this.#writeBytes.run(() => this.#markAndDelete(owner, rows), writeBytes));
+    for (const upload of uploads) await this.worker.slice.run(() => this.watch.forget(owner, upload));
+  }
+
+  /** All locks are taken in one step, so two callers cannot deadlock. */
+  async #withLocks(uploads: ReadonlySet<string>, work: () => Promise<void>): Promise<void> {
+    const taken = (): string | undefined => uploads.values().find((upload) => this.#locks.has(upload));
+    for (let upload = taken(); upload !== undefined; upload = taken()) await this.#locks.get(upload);
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    for (const upload of uploads) this.#locks.set(upload, promise);
     try {
-      const rows = suspected.filter(({ chunk }) => store.rowsOfChunk(chunk).some((row) => row.owner === owner));
-      if (rows.length === 0) return;
-      await chunks.doom(rows);
-      const isOwned = ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"));
-      await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
-      const space = new Map(rows.map((row) => [row.chunk, this.#spaceOf(row)]));
-      for (const { chunk } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
-        if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
-        this.collectedCount += 1;
-        this.collectedBytes += space.get(chunk) ?? 0;
-      }
-      this.#orphans.delete(key);
+      await work();
     } finally {
-      const next = this.#collecting.get(upload)?.shift();
-      if (next === undefined) this.#collecting.delete(upload);
-      else next();
+      for (const upload of uploads) this.#locks.delete(upload);
+      release();
     }
   }
+
+  async #markAndDelete(owner: Path, suspected: readonly ChunkRow[]): Promise<void> {
+    const { chunks, runtime, store } = this.#parts;
+    const marked: (readonly ChunkRow[])[] = [];
+    try {
+      for await (const some of inSlices(runtime.timers, suspected, ROWS_PER_COMMIT)) {
+        const rows = some.filter(({ chunk }) => store.rowsOfChunk(chunk).some((row) => row.owner === owner));
+        if (rows.length === 0) continue;
+        marked.push(rows);
+        await chunks.doom(rows);
+      }
+      if (marked.length === 0) return;
+      const isOwned = ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"));
+      for (const rows of marked) await this.worker.slice.run(() => this.#delete(rows, isOwned));
+    } catch (error) {
+      if (chunks.doomedRows > MARKS_KEPT_MAX) for (const rows of marked) await chunks.spare(rows);
+      throw error;
+    }
+  }
+
+  async #delete(rows: readonly ChunkRow[], isOwned: (chunk: ChunkId) => boolean): Promise<void> {
+    const { chunks } = this.#parts;
+    await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
+    const space = new Map(rows.map((row) => [row.chunk, this.spaceOf(row)]));
+    for (const { chunk } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
+      if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
+      this.collectedCount += 1;
+      this.collectedBytes += space.get(chunk) ?? 0;
+    }
+  }
+}
+
+async function* rowsIn(pages: AsyncIterable<readonly OwnedRows[]>): AsyncGenerator<readonly ChunkRow[], undefined> {
+  for await (const page of pages) yield page.flatMap(({ rows }) => rows);
 }
 
 /** Rows of one upload that are looked at together. A chunk can have many owners. */
@@ -328,10 +284,6 @@ export function addTo(groups: Map<string, Group>, row: ChunkRow): void {
 
 export function bytesIn(rows: readonly ChunkRow[]): number {
   return rows.reduce((sum, row) => sum + row.sizeBytes, 0);
-}
-
-function uploadOf({ chunk }: OwnedChunk): string {
-  return partsOfId(chunk).upload;
 }
 
 function keyOf(row: OwnedChunk): string {

@@ -4,8 +4,9 @@
  * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
  * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
-
-import type { Garbage } from "../../core/wire/messages.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { Garbage, Version } from "../../core/wire/messages.ts";
+import { BATCH } from "../../core/workers/batches.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { AutoPurge } from "./auto-purge.ts";
 import { ChunkCollector } from "./chunk-collector.ts";
@@ -36,11 +37,15 @@ export class GarbageCollector {
 
   /** `catchUp` fetches the changes that this node has missed. */
   constructor(parts: StrayCollectorParts & UndeliveredChangesParts, catchUp: () => Promise<void>) {
-    this.#tombstones = new TombstoneCollector(parts);
+    const onExpired = (path: Path, versions: readonly Version[]): void => {
+      this.release.announceExpired(path, versions);
+      if (parts.maps.map.policy.autoPurge) this.reclaims.noteDropped(path, versions);
+    };
+    this.#tombstones = new TombstoneCollector({ ...parts, onExpired });
     this.#orphans = new ChunkCollector(parts);
     this.strays = new StrayCollector(parts);
     this.#chunks = parts.chunks;
-    const releases = cleanupQueue(parts.workers, "chunk-release");
+    const releases = cleanupQueue(parts.workers, "chunk-release", BATCH.itemsMax);
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
     this.purges = new PurgeService({ ...purging, releases, catchUp });
@@ -57,7 +62,7 @@ export class GarbageCollector {
     this.autoPurge = new AutoPurge(reclaiming);
     parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
       if (reason === "upload-ended") this.release.announceParts(path);
-      else if (reason === "expired") this.reclaims.noteDropped(path, versions);
+      else if (reason === "expired") onExpired(path, versions);
       else this.release.announce(path, versions, reason);
       if (isErasable) this.#noTrash.deleted(path);
     });
@@ -65,14 +70,15 @@ export class GarbageCollector {
 
   start(): void {
     this.#tombstones.worker.start();
-    this.#orphans.start();
+    this.#orphans.watch.start();
     this.strays.worker.start();
     this.#lifecycle.worker.start();
     this.#trashIndex.worker.start();
   }
 
   report(): Garbage {
-    const { orphans, unfinished, collectedCount, collectedBytes } = this.#orphans;
+    const { orphans, unfinished } = this.#orphans.watch;
+    const { collectedCount, collectedBytes } = this.#orphans;
     const { doomed } = this.#chunks;
     return {
       orphanChunks: orphans.chunks,
@@ -87,7 +93,7 @@ export class GarbageCollector {
       uploadChunks: unfinished.chunks,
       uploadBytes: unfinished.sizeBytes,
       trashReachMs: this.autoPurge.trashReachMs,
-      isCounting: this.#orphans.isCounting,
+      isCounting: this.#orphans.watch.isCounting,
     };
   }
 

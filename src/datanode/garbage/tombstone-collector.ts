@@ -17,6 +17,9 @@
  *
  * Clocks decide when a tombstone is due, never whether erasing it is safe. Its age is the time since it was written, by the
  * cluster time (P59). It is never due before this node has watched it for a while.
+ *
+ * Tombstones that do not fit into memory wait in the change log. The collector remembers each such page of the log, and reads it
+ * again when its oldest tombstone is due. An entry of the log never changes, so it counts as watched since the first read.
  */
 
 import { assert, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
@@ -27,30 +30,27 @@ import { replicasOf } from "../../core/cluster/map/map.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
-import { CATCH_UP_BATCH, COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import { CATCH_UP_BATCH, COMPLETE_MS, MIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import { newestStamp, sameOperation } from "../../core/register/head.ts";
 import { headCodec, readableHead } from "../../core/wire/codec.ts";
 import { operationsNamed, summarizeHead } from "../../core/wire/head-summary.ts";
-import type { Ballot, Configuration, Head } from "../../core/wire/messages.ts";
-import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Ballot, Configuration, Head, Version } from "../../core/wire/messages.ts";
+import { Backlog } from "../../core/workers/backlog.ts";
+import { forEachInBatches } from "../../core/workers/batches.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
-import { roundIntervalMs } from "./scheduling.ts";
+import { collectorShare, roundIntervalMs } from "./scheduling.ts";
 
-/** Tombstones that a DataNode watches at a time. The others wait in its change log. */
-const TOMBSTONES_WATCHED_MAX = 65_536;
+/** The memory for watched tombstones, and what each takes besides its path. */
+export const TOMBSTONE_MEMORY = { bytesMax: 16 * MIB, entryBytes: 256 };
 /** A tombstone's home watches it for at least this long, or the grace time if that is shorter, because clocks may be wrong. */
 const TOMBSTONE_WATCH_MS = 3_600_000;
-/** Files that one DataNode erases per second. Collecting garbage is a background job. */
-const ERASE_FILES_PER_SEC = 200;
-/** The share of the time for reading the change log while clients are active. The first round after a start reads all of it. */
-const CHANGE_LOG_BUSY_SHARE = 0.25;
 
 export interface TombstoneCollectorParts {
   readonly runtime: Runtime;
@@ -61,6 +61,8 @@ export interface TombstoneCollectorParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly workers: Workers;
+  /** Called with the versions that have left the trash. */
+  readonly onExpired: (path: Path, versions: readonly Version[]) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -72,6 +74,23 @@ interface Watched {
   readonly sinceMs: number;
   /** By the writer's wall clock. 0 for a file that was never written, whose head only records refusals. */
   readonly writtenAtMs: number;
+  readonly headBytes: number;
+}
+
+/** The entries of the change log after `after` and up to `through`, which were first read at `sinceMs` (monotonic). */
+interface LogPage {
+  readonly after: number;
+  readonly through: number;
+  readonly sinceMs: number;
+}
+
+/** A page with tombstones that are not in memory, as of its last read. */
+interface WaitingPage extends LogPage {
+  readonly count: number;
+  readonly oldestWrittenAtMs: number;
+  readonly readMs: number;
+  /** The number of the daily maintenance. */
+  readonly day: number;
 }
 
 /** Other replicas wait this many times longer than the file's home before they erase a tombstone. */
@@ -80,14 +99,18 @@ const TAKEOVER_FACTOR = 3;
 export class TombstoneCollector {
   readonly #parts: TombstoneCollectorParts;
   readonly worker: Worker;
-  readonly #rate: RateLimit;
+  readonly #backlog: Backlog;
   readonly #watched = new Map<Path, Watched>();
+  #watchedBytes = 0;
+  readonly #pages = new Set<WaitingPage>();
+  #countInPages = 0;
   /** Unfinished uploads, and when they began, by their coordinator's wall clock. */
   readonly #uploads = new Map<Path, number>();
   /** How far this node's change log was read since the process started. */
   #through = 0;
   /** Why the last round could not erase a tombstone. Empty if nothing blocked it. */
   waitsFor = "";
+  #waitsForSoFar = "";
   erasedCount = 0;
 
   constructor(parts: TombstoneCollectorParts) {
@@ -97,33 +120,81 @@ export class TombstoneCollector {
       unit: "files",
       step: () => this.#round(),
       intervalMs: () => roundIntervalMs(tombstoneGraceMs(parts.maps.map.policy)),
-      busyShare: () => CHANGE_LOG_BUSY_SHARE,
+      busyShare: () => collectorShare(this.#backlog),
+      overdueMs: () => this.#backlog.overdueMs,
       remaining: () => this.waiting,
     });
-    this.#rate = new RateLimit(this.worker, ERASE_FILES_PER_SEC, () => 1);
+    this.#backlog = new Backlog(parts.runtime.clock);
   }
 
   /** Tombstones here that are not erased yet. */
   get waiting(): number {
-    return this.#watched.size;
+    return this.#watched.size + this.#countInPages;
   }
 
   async #round(): Promise<void> {
     await this.#readChangeLog();
-    let waitsFor = "";
-    for (const [path, watched] of [...this.#watched]) {
-      if (this.worker.isStopped) return;
-      if (!this.#isDue(path, watched)) continue;
-      await this.#rate.spend(1);
-      try {
-        waitsFor = (await this.#erase(path, watched)) ?? waitsFor;
-      } catch (error) {
-        this.worker.recordOrThrow(error);
-        waitsFor = `${fileOf(path)}: ${messageOf(error)}`;
-      }
-    }
-    this.waitsFor = waitsFor;
+    await this.#backlog.measure(async () => {
+      this.#waitsForSoFar = "";
+      await this.#eraseDue([...this.#watched.keys()]);
+      for (const page of [...this.#pages]) if (!this.worker.isStopped && this.#needsReading(page)) await this.#readAgain(page);
+      this.waitsFor = this.#waitsForSoFar;
+      return this.waitsFor === "";
+    });
     await this.#removeUploads();
+  }
+
+  /** Returns the paths whose tombstone is gone, or has been replaced by a later entry of the log. */
+  async #eraseDue(paths: readonly Path[]): Promise<ReadonlySet<Path>> {
+    const done = new Set<Path>();
+    const dueAt = (path: Path): Watched | undefined => {
+      const watched = this.#watched.get(path);
+      return watched && this.#isDue(path, watched) ? watched : undefined;
+    };
+    const erase = async (path: Path): Promise<void> => {
+      const watched = dueAt(path); // the policy may have changed during a long round
+      if (watched === undefined) return;
+      const waitsFor = await this.#erase(path, watched).catch(
+        (error: unknown) => this.worker.recordOrThrow(error) ?? `${fileOf(path)}: ${messageOf(error)}`,
+      );
+      if (waitsFor === undefined) done.add(path);
+      else this.#waitsForSoFar = waitsFor;
+    };
+    await forEachInBatches(this.worker, paths.values().filter(dueAt), (path) => this.#watched.get(path)?.headBytes ?? 0, erase);
+    return done;
+  }
+
+  /** A page is also read when there is room for it, and once a day, because files may have been restored or purged. */
+  #needsReading({ oldestWrittenAtMs, readMs, day }: WaitingPage): boolean {
+    const { runtime, workers } = this.#parts;
+    if (this.#watchedBytes < TOMBSTONE_MEMORY.bytesMax / 2 || day !== workers.maintenance.number) return true;
+    return runtime.clock.monotonicMs() - readMs >= this.#watchMs && this.#isPastGrace(oldestWrittenAtMs);
+  }
+
+  async #readAgain(page: WaitingPage): Promise<void> {
+    this.#pages.delete(page);
+    this.#countInPages -= page.count;
+    for (let { after } = page; after < page.through && !this.worker.isStopped; ) {
+      const { paths, through } = await this.#readPage({ ...page, after });
+      this.#limitMemory({ ...page, after, through }, paths, await this.#eraseDue(paths));
+      after = through;
+    }
+  }
+
+  /** If the memory is full, leaves the tombstones of the page that was just read to wait in the log. */
+  #limitMemory(page: LogPage, paths: readonly Path[], done?: ReadonlySet<Path>): void {
+    if (this.#watchedBytes <= TOMBSTONE_MEMORY.bytesMax) return;
+    const { runtime, workers } = this.#parts;
+    const times = paths.filter((path) => !done?.has(path)).flatMap((path) => this.#watched.get(path)?.writtenAtMs ?? []);
+    for (const path of paths) this.#forget(path);
+    if (times.length === 0) return;
+    const [readMs, day] = [runtime.clock.monotonicMs(), workers.maintenance.number];
+    this.#pages.add({ ...page, count: times.length, oldestWrittenAtMs: Math.min(...times), readMs, day });
+    this.#countInPages += times.length;
+  }
+
+  #forget(path: Path): void {
+    if (this.#watched.delete(path)) this.#watchedBytes -= TOMBSTONE_MEMORY.entryBytes + path.length;
   }
 
   /**
@@ -131,41 +202,53 @@ export class TombstoneCollector {
    */
   async #removeUploads(): Promise<void> {
     const { maps, replica, coordinator, clusterTime } = this.#parts;
-    for (const [name, writtenAtMs] of [...this.#uploads]) {
-      if (this.worker.isStopped) return;
-      if (clusterTime.passedMs(writtenAtMs) - writtenAtMs < UPLOAD_KEPT_MS) continue;
-      if (!maps.isHome(name)) continue;
+    const isKept = (writtenAtMs: number): boolean => clusterTime.passedMs(writtenAtMs) - writtenAtMs < UPLOAD_KEPT_MS;
+    const expired = [...this.#uploads].filter(([name, writtenAtMs]) => !isKept(writtenAtMs) && maps.isHome(name));
+    const remove = async ([name, writtenAtMs]: [Path, number]): Promise<void> => {
       try {
         // An upload may be renewed, or begin anew under the same name, at any time. Only the expired version is deleted.
         const current = readableHead(replica.accepted(name).head)?.current;
-        if (current?.writtenAtMs !== writtenAtMs) continue;
+        if (current?.writtenAtMs !== writtenAtMs) return;
         await coordinator.remove(name, OPERATION_BUDGET_MS, current); // the next round finds its tombstone, and forgets the upload
       } catch (error) {
         this.worker.recordOrThrow(error); // the next round tries again
       }
-    }
+    };
+    await forEachInBatches(this.worker, expired, ([name]) => name.length, remove);
   }
 
-  /** Reads the changes since the last round. If many tombstones are watched already, the rest waits in the log. */
+  /** Reads the changes since the last round. */
   async #readChangeLog(): Promise<void> {
-    const { store, replica, runtime } = this.#parts;
-    while (!this.worker.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
-      const { beganMs, changes, through, end } = await replica.readBetweenCommits(() => ({
-        beganMs: runtime.clock.monotonicMs(),
-        end: store.sequence,
-        ...store.changesAfter(this.#through, CATCH_UP_BATCH),
-      }));
-      for (const change of changes) this.#note(change);
+    const { store, runtime } = this.#parts;
+    for (const end = store.sequence; this.#through < end && !this.worker.isStopped; ) {
+      const page = { after: this.#through, through: end, sinceMs: runtime.clock.monotonicMs() };
+      const { paths, through } = await this.#readPage(page);
+      this.#limitMemory({ ...page, through }, paths);
       this.#through = through;
-      if (through >= end) return;
-      await this.worker.pause(this.worker.restMs(runtime.clock.monotonicMs() - beganMs));
     }
   }
 
-  #note({ path, ballot, head, erased }: StoredChange): void {
+  /** Watches the tombstones in as much of this part of the log as one read returns. */
+  async #readPage({
+    after,
+    through: end,
+    sinceMs,
+  }: LogPage): Promise<{ readonly paths: readonly Path[]; readonly through: number }> {
+    const { store, replica, runtime } = this.#parts;
+    const { beganMs, changes, through } = await replica.readBetweenCommits(() => ({
+      beganMs: runtime.clock.monotonicMs(),
+      ...store.changesAfter(after, CATCH_UP_BATCH),
+    }));
+    const own = changes.filter(({ sequence }) => sequence <= end);
+    for (const change of own) this.#note(change, sinceMs);
+    await this.worker.pause(this.worker.restMs(runtime.clock.monotonicMs() - beganMs));
+    return { paths: own.map(({ path }) => path), through: Math.min(through, end) };
+  }
+
+  #note({ path, ballot, head, erased }: StoredChange, seenMs: number): void {
     const watched = this.#watched.get(path);
     if (watched !== undefined && sameBallot(watched.ballot, ballot) && erased !== true) return;
-    this.#watched.delete(path);
+    this.#forget(path);
     this.#uploads.delete(path);
     if (erased === true) return;
     try {
@@ -177,8 +260,10 @@ export class TombstoneCollector {
       }
       if (headCodec.decode(head).leftOut) return; // the log will show when the mark is dropped
       // A tombstone that was settled again keeps its time.
-      const sinceMs = watched?.operationId === operationId ? watched.sinceMs : this.#parts.runtime.clock.monotonicMs();
-      this.#watched.set(path, { ballot, operationId, sinceMs, writtenAtMs: current.version === 0 ? 0 : current.writtenAtMs });
+      const sinceMs = watched?.operationId === operationId ? watched.sinceMs : seenMs;
+      const writtenAtMs = current.version === 0 ? 0 : current.writtenAtMs;
+      this.#watched.set(path, { ballot, operationId, sinceMs, writtenAtMs, headBytes: head.length });
+      this.#watchedBytes += TOMBSTONE_MEMORY.entryBytes + path.length;
     } catch (error) {
       if (!isOperatingFailure(error)) throw error; // a damaged head is repaired elsewhere
     }
@@ -186,11 +271,19 @@ export class TombstoneCollector {
 
   #isDue(path: Path, { sinceMs, writtenAtMs }: Watched): boolean {
     const { maps, runtime } = this.#parts;
-    const graceMs = tombstoneGraceMs(maps.map.policy);
-    const watchMs = Math.min(graceMs, TOMBSTONE_WATCH_MS);
+    const watchMs = this.#watchMs;
     const watchedMs = runtime.clock.monotonicMs() - sinceMs;
     if (maps.numberOf(path) === undefined) return false;
     if (watchedMs < watchMs * (maps.isHome(path) ? 1 : TAKEOVER_FACTOR)) return false;
+    return this.#isPastGrace(writtenAtMs);
+  }
+
+  get #watchMs(): number {
+    return Math.min(tombstoneGraceMs(this.#parts.maps.map.policy), TOMBSTONE_WATCH_MS);
+  }
+
+  #isPastGrace(writtenAtMs: number): boolean {
+    const graceMs = tombstoneGraceMs(this.#parts.maps.map.policy);
     return this.#parts.clusterTime.passedMs(writtenAtMs) - writtenAtMs >= graceMs;
   }
 
@@ -199,18 +292,18 @@ export class TombstoneCollector {
     const { maps, replica, coordinator } = this.#parts;
     const accepted = replica.accepted(path);
     if (!sameBallot(accepted.ballot, ballot)) {
-      this.#watched.delete(path); // its newer change is in the log, or will be soon
+      this.#forget(path); // its newer change is in the log, or will be soon
       return undefined;
     }
     const head = headCodec.decode(accepted.head);
     if (hasFeature(maps.map, "versioning") && (await coordinator.keeps(path, head))) {
-      this.#watched.delete(path); // the log will show when its last version is discarded
+      this.#forget(path); // the log will show when its last version is discarded
       return undefined;
     }
     if (head.history.length > 0) {
       const isSame = ({ current }: Head): boolean =>
         current.tombstone && sameOperation(current.operation, head.current.operation);
-      await coordinator.dropVersions(path, (newest) => (isSame(newest) ? newest.history : []), OPERATION_BUDGET_MS);
+      await this.#dropVersions(path, (newest) => (isSame(newest) ? newest.history : []));
       return undefined; // the next round finds the tombstone without them
     }
     return await this.#eraseEverywhere(path, ballot, head);
@@ -221,14 +314,19 @@ export class TombstoneCollector {
    * a call of their own. Returns what the erase waits for; undefined: nothing is left to do.
    */
   async eraseNow(path: Path, isDue: (head: Head) => boolean): Promise<string | undefined> {
-    const { maps, replica, coordinator } = this.#parts;
+    const { maps, replica } = this.#parts;
     if (maps.numberOf(path) === undefined) return undefined;
     const { ballot, head: bytes } = replica.accepted(path);
     const head = isAbsent(ballot) ? undefined : headCodec.decode(bytes);
     if (head === undefined || !head.current.tombstone || head.leftOut || !isDue(head)) return undefined;
     if (head.history.length === 0) return await this.#eraseEverywhere(path, ballot, head);
-    await coordinator.dropVersions(path, (newest) => (isDue(newest) ? newest.history : []), OPERATION_BUDGET_MS);
+    await this.#dropVersions(path, (newest) => (isDue(newest) ? newest.history : []));
     return `${fileOf(path)}: it still had versions`;
+  }
+
+  async #dropVersions(path: Path, choose: (head: Head) => readonly Version[]): Promise<void> {
+    const { coordinator, onExpired } = this.#parts;
+    onExpired(path, await coordinator.dropVersions(path, choose, OPERATION_BUDGET_MS));
   }
 
   async #eraseEverywhere(path: Path, ballot: Ballot, head: Head): Promise<string | undefined> {
@@ -251,7 +349,7 @@ export class TombstoneCollector {
       );
       if (left.length > 0) return formatLate(path, left);
     }
-    this.#watched.delete(path);
+    this.#forget(path);
     this.erasedCount += 1;
     this.worker.advance();
     return undefined;

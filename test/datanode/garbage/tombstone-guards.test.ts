@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
-import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
+import { TimeSlice } from "../../../src/core/workers/time-slice.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { answerInstead, collectingCluster, interrupt, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
@@ -42,7 +42,7 @@ test("each deletion is watched for an hour, however old it seems", async () => {
 test.each([
   ["put", "dropVersions", Coordinator],
   ["putAndDelete", "dropVersions", Coordinator],
-  ["putAndDelete", "spend", RateLimit],
+  ["putAndDelete", "run", TimeSlice],
 ])("a due file that changes meanwhile keeps its history (%s before %s)", async (change, method, type) => {
   const store = await collectingCluster();
   await store.until(store.putAndDelete("/f"));

@@ -13,7 +13,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "seven days",
     ],
     ["a file expires like an upload", "if (isUpload(path)) this.#uploads", "this.#uploads", "a week"],
-    ["an upload expires at once", "< UPLOAD_KEPT_MS)", "< 0)", "a week"],
+    ["an upload expires at once", "< UPLOAD_KEPT_MS;", "< 0;", "a week"],
     ["a newer tombstone is erased for a due one", "!sameBallot(accepted.ballot, ballot)", "false", "meanwhile"],
     ["a re-created file loses its history", "isSame(newest) ?", "true ?", "meanwhile"],
     [
@@ -43,13 +43,21 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     [
       "the trash ends by a DataNode's own clock",
       "this.#parts.clusterTime.passedMs(writtenAtMs)",
-      "(runtime.clock.systemMs?.() ?? 0)",
+      "(this.#parts.runtime.clock.systemMs?.() ?? 0)",
       "a year ahead",
     ],
   ]),
+  ...disabledGuards("src/datanode/garbage/orphan-watch.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+    ["orphans are collected at once", "orphan.sinceMs >= this.#ageMs", "orphan.sinceMs >= 0", "outlasts"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/orphan-watch.ts", "test/datanode/garbage/large-stores.test.ts", [
+    ["a dropped version inherits the wait of its upload", "?.isWhole !== false", " === undefined", "whole hour"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/orphan-list.ts", "test/datanode/garbage/large-stores.test.ts", [
+    ["the times of an earlier process are believed", "processId !== this.#processId ||", "", "earlier process"],
+  ]),
   ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
-    ["a put that outlasts the orphan age fails", "this.#orphans.delete(keyOf(row));", "", "outlasts"],
-    ["orphans are collected at once", "orphan.sinceMs >= orphanAgeMs(maps.map.policy)", "orphan.sinceMs >= 0", "outlasts"],
+    ["a put that outlasts the orphan age fails", "this.watch.forget(row.owner, uploadOf(row));", "", "outlasts"],
     ["chunks are deleted after a mere read", '"settleAnew"', '"settle"', "new ballot"],
     [
       "chunks are deleted whatever the settle shows",

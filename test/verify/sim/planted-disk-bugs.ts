@@ -29,7 +29,11 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-index.ts", "test/adapters/storage/node-store.test.ts", [
-    ["a stripe is deleted with the first of its chunk's rows", "if (this.rowsOf(chunk).length === 0) this", "this"],
+    [
+      "a stripe is deleted with the first of its chunk's rows",
+      "if (this.#sql.rowsOfChunk.row(chunk) === undefined) this",
+      "this",
+    ],
     ["a stripe is stored for a chunk that has no row", "this.rowsOf(row.chunk).length === 0 ? 0 :", ""],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/node-schema.ts", "test/adapters/storage/node-store.test.ts", [

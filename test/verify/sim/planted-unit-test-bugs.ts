@@ -75,7 +75,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/chunk-collector.ts",
-        find: "else await new Promise<void>((go) => waiting.push(go));",
+        find: "for (const upload of uploads) this.#locks.set(upload, promise);",
         replace: "",
       },
     ],
