@@ -181,7 +181,7 @@ const erasureCode: Scenario = {
     await trial.measure("stripe-keeper", async () => {
       await client.setStorage({ k: 2, m: 1, acceptRisk: true, dropCopiesAfterMs: DAY_MS });
       const done = await trial.reach(3 * chunks, "shards stored", shards);
-      await trial.finish("stripe-keeper");
+      await trial.reach(3 * chunks, "stripes recorded", () => workers.done("stripe-keeper"));
       return done;
     });
     const [{ shard }] = disk.store.shardsAfter("", 1);
