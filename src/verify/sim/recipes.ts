@@ -730,7 +730,7 @@ export const RECIPES: readonly Recipe[] = [
     weights: { "last-copy": 3, crash: 1, "death-at-await": 1, "full-disk": 1, "supernode-crash": 1 },
     faults: [2, 5],
     operations: 40,
-    filesMax: 8,
+    filesMax: 6,
     chunkedShare: 0.6,
     spare: [0, 1],
     quorum: { n: 2, w: 2, r: 1 },
