@@ -108,6 +108,13 @@ export class OrphanList {
     await this.#writing;
   }
 
+  /** Writes all changes, if a part of the list is on disk. */
+  async flush(): Promise<void> {
+    await this.#writing;
+    if (this.#mayBeStored) this.#startWriting();
+    await this.#writing;
+  }
+
   /** The wanted entries, by owner. Those that change meanwhile may be missing. */
   async *byOwner(isWanted: (orphan: Orphan) => boolean): AsyncGenerator<OwnedUploads, undefined> {
     let current: OwnedUploads | undefined;
@@ -126,8 +133,7 @@ export class OrphanList {
   }
 
   async *#keyPages(isWanted: (orphan: Orphan) => boolean): AsyncGenerator<readonly string[], undefined> {
-    if (this.#mayBeStored) this.#startWriting(); // so that the entries of an owner are in one place
-    await this.#writing;
+    await this.flush(); // so that the entries of an owner are in one place
     const unwritten = new Map(this.#changes);
     yield [...unwritten].flatMap(([key, orphan]) => (orphan && isWanted(orphan) ? key : [])).sort();
     // If the disk refuses all changes, examining further entries would only fill the memory.

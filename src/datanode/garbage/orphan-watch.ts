@@ -216,6 +216,7 @@ export class OrphanWatch {
         isDone = false;
       });
     await forEachInBatches(this.worker, this.#list.byOwner(isWanted), ({ uploads }) => uploads.length * UPLOAD_BYTES, examine);
+    await this.#list.flush();
     return isDone;
   }
 
