@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
@@ -64,4 +64,15 @@ test("a large version is confirmed in portions, to its last chunk, without waiti
   expect(runtime.clock.monotonicMs() - beganMs).toBeLessThan(QUORUM_TIMEOUT_MS);
   expect([new Set(asked.flat()).size, Math.max(...asked.map(({ length }) => length))]).toEqual([count, PORTION_CHUNKS]);
   expect(await codeWithout(count - 1)).toBe("CHUNKS_MISSING");
+});
+
+test("a coordinator may take seconds to confirm thousands of parts before the client asks another", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  const upload = await cluster.until(client.uploads.begin("/a", {}, ""));
+  const part = await cluster.until(client.uploads.put(upload, 1, new Uint8Array(3), { headers: () => ({}) }));
+  using confirm = spyOn(ChunkConfirmer.prototype, "confirm").mockImplementation(() => sleep(cluster.runtime.timers, 3_000));
+  await cluster.until(client.uploads.complete(upload, Array(3_000).fill(part), {}, {}));
+  expect(confirm).toHaveBeenCalledTimes(1);
 });

@@ -36,6 +36,8 @@ import { alreadyExists, notArrived, versionDiffers } from "./preconditions.ts";
 
 /** Replaces HEDGE_MS while the coordinator still answers other requests, since it may have a queue of writes to this file. */
 export const BUSY_HEDGE_MS = 1_000;
+/** A coordinator gets that time once more for this many extents of a new version, because it has to confirm each (P21). */
+const EXTENTS_PER_BUSY_HEDGE = 1_000;
 
 /** Extra time for the last attempt, so that its coordinator can reach its own timeout and report the outcome. */
 const LAST_ATTEMPT_MS = 2 * QUORUM_TIMEOUT_MS;
@@ -222,7 +224,9 @@ class Mutating {
    */
   #isBusy(): boolean {
     const { peers, runtime } = this.#ports;
-    if (runtime.clock.monotonicMs() - this.#sentMs >= BUSY_HEDGE_MS) return false;
+    const extents = this.#mutation.change.put?.version.extents.length ?? 0;
+    const busyMs = BUSY_HEDGE_MS * (1 + Math.floor(extents / EXTENTS_PER_BUSY_HEDGE));
+    if (runtime.clock.monotonicMs() - this.#sentMs >= busyMs) return false;
     return this.#pendingAt.size > 0 && [...this.#pendingAt].every((node) => peers.session(node).state === "ready");
   }
 
