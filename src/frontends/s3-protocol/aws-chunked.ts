@@ -8,7 +8,9 @@
  *     x-amz-trailer-signature:d81f…␍␊
  *     ␍␊
  */
+import { assert } from "../../core/base/errors.ts";
 import { KIB } from "../../core/limits.ts";
+import { type ChunkHash, chunkHash } from "./hash-thread.ts";
 import { gathered, type PieceReader } from "./piece-reader.ts";
 import { S3Error } from "./s3-error.ts";
 import { type ChunkSigner, checkSignature } from "./secrets.ts";
@@ -28,33 +30,80 @@ export interface ChunkedFormat {
   readonly hasTrailer: boolean;
 }
 
-/** Adds the fields of the trailer to `trailer` before the iteration ends. */
-export async function* decodeChunks(
-  reader: PieceReader,
-  { signer, hasTrailer }: ChunkedFormat,
-  trailer: Map<string, string>,
-): AsyncGenerator<Uint8Array, void> {
-  let previous = signer?.first ?? "";
-  for (let isLast = false; !isLast; ) {
-    const line = await reader.line(CHUNK_LINE_BYTES_MAX);
-    const [, size, signature = ""] = /^([0-9a-f]{1,12})(?:;chunk-signature=([0-9a-f]{64}))?$/i.exec(line) ?? [];
-    if (size === undefined) throw new S3Error("InvalidRequest", "The body is not in the format aws-chunked.");
-    const sizeBytes = Number.parseInt(size, 16);
-    const hash = signer && new Bun.CryptoHasher("sha256");
-    for await (const piece of reader.take(sizeBytes)) {
-      hash?.update(piece);
-      yield piece;
-    }
-    if (signer !== undefined && hash !== undefined) {
-      checkSignature(signer.sign("PAYLOAD", previous, SHA256_OF_NOTHING, hash.digest("hex")), signature);
-      previous = signature;
-    }
-    isLast = sizeBytes === 0;
-    if (!isLast && (await reader.line(CHUNK_LINE_BYTES_MAX)) !== "") {
-      throw new S3Error("InvalidRequest", "A chunk is longer than its stated size.");
-    }
+/** Checks the signatures of a body's chunks. Those of a large body are checked a little later, when a thread has hashed them. */
+class ChunkVerifier {
+  readonly hash: ChunkHash;
+  readonly #signer: ChunkSigner;
+  readonly #unchecked: string[] = [];
+  /** The last signature that has been checked. */
+  previous: string;
+
+  constructor(signer: ChunkSigner, bodyBytes: number | undefined) {
+    this.hash = chunkHash(bodyBytes);
+    this.#signer = signer;
+    this.previous = signer.first;
   }
 
+  /** @throws S3Error SignatureDoesNotMatch, for an earlier chunk */
+  beginChunk(sizeBytes: number, signature: string): void {
+    this.#check(this.hash.takeChunkDigests());
+    this.#unchecked.push(signature);
+    if (sizeBytes > 0) this.hash.announceChunk(sizeBytes);
+  }
+
+  /** Checks the remaining chunks, of which the last is empty. The hash must have ended. @throws S3Error SignatureDoesNotMatch */
+  finish(): void {
+    this.#check([...this.hash.takeChunkDigests(), SHA256_OF_NOTHING]);
+    assert(this.#unchecked.length === 0, "the signature of every chunk is checked");
+  }
+
+  #check(digests: readonly string[]): void {
+    for (const digest of digests) {
+      const signature = this.#unchecked.shift() ?? "";
+      checkSignature(this.#signer.sign("PAYLOAD", this.previous, SHA256_OF_NOTHING, digest), signature);
+      this.previous = signature;
+    }
+  }
+}
+
+/** Before the iteration ends, it checks every signature, and adds the fields of the trailer to `trailer`. */
+export async function* decodeChunks(
+  reader: PieceReader,
+  format: ChunkedFormat,
+  bodyBytes: number | undefined,
+  trailer: Map<string, string>,
+): AsyncGenerator<Uint8Array, void> {
+  const verifier = format.signer && new ChunkVerifier(format.signer, bodyBytes);
+  try {
+    for (;;) {
+      const line = await reader.line(CHUNK_LINE_BYTES_MAX);
+      const [, size, signature = ""] = /^([0-9a-f]{1,12})(?:;chunk-signature=([0-9a-f]{64}))?$/i.exec(line) ?? [];
+      if (size === undefined) throw new S3Error("InvalidRequest", "The body is not in the format aws-chunked.");
+      const sizeBytes = Number.parseInt(size, 16);
+      verifier?.beginChunk(sizeBytes, signature);
+      if (sizeBytes === 0) break;
+      for await (const piece of reader.take(sizeBytes)) {
+        if (verifier !== undefined) await verifier.hash.update(piece);
+        yield piece;
+      }
+      if ((await reader.line(CHUNK_LINE_BYTES_MAX)) !== "") {
+        throw new S3Error("InvalidRequest", "A chunk is longer than its stated size.");
+      }
+    }
+  } finally {
+    await verifier?.hash.digests(); // also ends the hash of a body that was cut off
+  }
+  verifier?.finish();
+  await readTrailer(reader, format, verifier?.previous ?? "", trailer);
+}
+
+/** `previous` is the signature of the last chunk. */
+async function readTrailer(
+  reader: PieceReader,
+  { signer, hasTrailer }: ChunkedFormat,
+  previous: string,
+  trailer: Map<string, string>,
+): Promise<void> {
   // Clients end the lines of the trailer in different ways, and some send empty lines.
   const text = (await gathered(reader.pieces(), TRAILER_BYTES_MAX)).toString();
   for (const line of text.split(/\r?\n/).filter((each) => each !== "")) {

@@ -2,10 +2,11 @@
  * Hashes bodies. MD5 and SHA-256 are slower than the rest of an upload. So large bodies are hashed in a thread of their own,
  * while the main thread receives and sends.
  */
-import { createHash } from "node:crypto";
+
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { assert } from "../../core/base/errors.ts";
 import { KIB } from "../../core/limits.ts";
+import { BodyHasher } from "./body-hasher.ts";
 import type { Message, Reply } from "./hash-worker.ts";
 
 /** Bodies larger than this are hashed in the worker thread. */
@@ -13,6 +14,8 @@ const INLINE_HASH_BYTES_MAX = 256 * KIB;
 /** The block size of the memory shared with the worker. A block holds the largest piece that a socket delivers. */
 const HASH_BLOCK_BYTES = 512 * KIB;
 const HASH_BLOCKS = 16;
+/** A block is sent when it has this many chunks. That bounds the signatures which wait for their digests. */
+const BLOCK_CHUNKS_MAX = 256;
 
 export interface BodyHash {
   /** The piece may be overwritten as soon as this resolves. Calls must not overlap. */
@@ -21,20 +24,40 @@ export interface BodyHash {
   digests(): Promise<readonly Buffer[]>;
 }
 
-let thread: HashThread | undefined;
+export interface ChunkHash extends BodyHash {
+  /** Says that the next `sizeBytes` are one chunk, which must not be empty. */
+  announceChunk(sizeBytes: number): void;
+  /** Removes and returns the SHA-256 in hex of the chunks that are hashed by now. After `digests`, all complete chunks are. */
+  takeChunkDigests(): readonly string[];
+}
+
+/** Signed chunks have their own thread, because they would otherwise wait for the MD5 of the same bytes. */
+const threads: { bodies?: HashThread; chunks?: HashThread } = {};
 
 /** `sizeBytes`: undefined if it is not known in advance. */
 export function bodyHash(algorithms: readonly string[], sizeBytes: number | undefined): BodyHash {
+  return beginHash("bodies", algorithms, sizeBytes);
+}
+
+/** Hashes each chunk of a body of this size separately. */
+export function chunkHash(sizeBytes: number | undefined): ChunkHash {
+  return beginHash("chunks", [], sizeBytes);
+}
+
+function beginHash(thread: keyof typeof threads, algorithms: readonly string[], sizeBytes: number | undefined): ChunkHash {
   if (sizeBytes === undefined || sizeBytes > INLINE_HASH_BYTES_MAX) {
-    thread ??= new HashThread();
-    return thread.begin(algorithms);
+    threads[thread] ??= new HashThread();
+    return threads[thread].begin(algorithms);
   }
-  const hashes = algorithms.map((algorithm) => createHash(algorithm));
+  const hasher = new BodyHasher(algorithms);
+  const chunkDigests: string[] = [];
   return {
+    announceChunk: (chunkBytes) => hasher.announceChunk(chunkBytes),
+    takeChunkDigests: () => chunkDigests.splice(0),
     update: async (piece) => {
-      for (const hash of hashes) hash.update(piece);
+      chunkDigests.push(...hasher.update(piece));
     },
-    digests: async () => hashes.map((hash) => hash.digest()),
+    digests: async () => hasher.digests(),
   };
 }
 
@@ -51,6 +74,7 @@ class HashThread {
   readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => index * HASH_BLOCK_BYTES);
   readonly #free = new Semaphore(HASH_BLOCKS);
   readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
+  readonly #chunkDigests = new Map<number, string[]>();
   /** For each partly filled block, the function that sends it to the worker. */
   readonly #unsent = new Set<() => void>();
   /** The number of blocks that the worker has not returned yet. */
@@ -63,29 +87,40 @@ class HashThread {
     this.#worker.postMessage(this.#memory.buffer satisfies Message);
     this.#worker.onerror = ({ message }) => assert(false, `the thread that hashes does not fail: ${message}`);
     this.#worker.onmessage = ({ data: reply }: MessageEvent<Reply>) => {
-      if (typeof reply === "number") {
+      if ("start" in reply) {
+        if (reply.chunkDigests !== "") this.#chunkDigests.get(reply.body)?.push(...reply.chunkDigests.split(","));
         this.#sentBlocks -= 1;
         for (const flush of this.#unsent) flush();
-        this.#blocks.push(reply);
+        this.#blocks.push(reply.start);
         this.#free.give();
       } else {
         this.#ended.get(reply.body)?.(reply.digests);
         this.#ended.delete(reply.body);
+        this.#chunkDigests.delete(reply.body);
         this.#open -= 1;
         if (this.#open === 0) this.#worker.unref();
       }
     };
   }
 
-  begin(algorithms: readonly string[]): BodyHash {
+  begin(algorithms: readonly string[]): ChunkHash {
     this.#bodies += 1;
     const body = this.#bodies;
     // The thread keeps the process alive only while it has work.
     if (this.#open === 0) this.#worker.ref();
     this.#open += 1;
     const names = algorithms.join();
+    const chunkSizes: number[] = [];
+    const chunkDigests: string[] = [];
+    this.#chunkDigests.set(body, chunkDigests);
     const post = (start: number, sizeBytes: number) =>
-      this.#worker.postMessage({ body, algorithms: names, start, sizeBytes } satisfies Message);
+      this.#worker.postMessage({
+        body,
+        algorithms: names,
+        start,
+        sizeBytes,
+        chunkSizes: chunkSizes.splice(0).join(),
+      } satisfies Message);
     // Each message wakes the worker, so small pieces share a block while the worker is busy. A partly filled block is sent
     // at the worker's next reply, so a stalled body does not keep it.
     let block: number | undefined;
@@ -99,6 +134,10 @@ class HashThread {
       filledBytes = 0;
     };
     return {
+      announceChunk: (sizeBytes) => {
+        if (chunkSizes.push(sizeBytes) >= BLOCK_CHUNKS_MAX) flush();
+      },
+      takeChunkDigests: () => chunkDigests.splice(0),
       update: async (piece) => {
         for (let at = 0; at < piece.length; ) {
           if (block === undefined) {

@@ -1,5 +1,5 @@
 /** The thread of hash-thread.ts. src/tools/build.ts names this file, or the executable would lack it. */
-import { createHash, type Hash } from "node:crypto";
+import { BodyHasher } from "./body-hasher.ts";
 
 /** Messages about one body arrive in order. They have only numbers and strings, which are much cheaper to pass than buffers. */
 interface Block {
@@ -9,17 +9,21 @@ interface Block {
   /** The offset of the next bytes in the shared memory. A `sizeBytes` of 0 marks the end of the body. */
   readonly start: number;
   readonly sizeBytes: number;
+  /** The sizes of the chunks that were announced since the last block, separated by commas. */
+  readonly chunkSizes: string;
 }
 
 /** The first message is the shared memory, and all later ones are blocks. */
 export type Message = SharedArrayBuffer | Block;
 
-/** The start of a block that can be used again, or the result. */
-export type Reply = number | { readonly body: number; readonly digests: readonly Uint8Array[] };
+/** The start of a block that can be used again, with the comma-separated digests of its chunks; or the result. */
+export type Reply =
+  | { readonly body: number; readonly start: number; readonly chunkDigests: string }
+  | { readonly body: number; readonly digests: readonly Uint8Array[] };
 
 declare const self: Worker;
 
-const bodies = new Map<number, readonly Hash[]>();
+const bodies = new Map<number, BodyHasher>();
 let memory = new Uint8Array(new SharedArrayBuffer(0));
 
 self.onmessage = ({ data: message }: MessageEvent<Message>) => {
@@ -27,13 +31,17 @@ self.onmessage = ({ data: message }: MessageEvent<Message>) => {
   else self.postMessage(hashed(message));
 };
 
-function hashed({ body, algorithms, start, sizeBytes }: Block): Reply {
-  const hashes = bodies.get(body) ?? algorithms.split(",").map((algorithm) => createHash(algorithm));
+function hashed({ body, algorithms, start, sizeBytes, chunkSizes }: Block): Reply {
+  const hasher = bodies.get(body) ?? new BodyHasher(itemsOf(algorithms));
   if (sizeBytes === 0) {
     bodies.delete(body);
-    return { body, digests: hashes.map((hash) => hash.digest()) };
+    return { body, digests: hasher.digests() };
   }
-  bodies.set(body, hashes);
-  for (const hash of hashes) hash.update(memory.subarray(start, start + sizeBytes));
-  return start;
+  bodies.set(body, hasher);
+  for (const size of itemsOf(chunkSizes)) hasher.announceChunk(Number(size));
+  return { body, start, chunkDigests: hasher.update(memory.subarray(start, start + sizeBytes)).join() };
+}
+
+function itemsOf(list: string): readonly string[] {
+  return list === "" ? [] : list.split(",");
 }

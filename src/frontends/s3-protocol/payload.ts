@@ -82,7 +82,7 @@ export function payloadOf(
     let passedBytes = 0;
     let digests: Promise<readonly Buffer[]>;
     try {
-      for await (const piece of format === undefined ? reader.pieces() : decodeChunks(reader, format, trailer)) {
+      for await (const piece of format === undefined ? reader.pieces() : decodeChunks(reader, format, sizeBytes, trailer)) {
         passedBytes += piece.length;
         if (passedBytes > (sizeBytes ?? passedBytes)) break;
         await hash.update(piece);

@@ -244,3 +244,36 @@ describe("signed chunks", () => {
     await expect(read(plain, first ?? "")).rejects.toMatchObject({ code: "IncompleteBody" });
   });
 });
+
+describe("signed chunks that are hashed in a thread", () => {
+  const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
+  const chunkSigner = { first: "", sign: (...lines) => sha256(lines.join()) };
+  // Chunks that fill a block of the thread, span two, and outnumber what one may hold.
+  const sizes = [512 * 1024, 600_000, ...Array(300).fill(3), 65_536, 1];
+  const chunks = sizes.map((size, at) => Buffer.alloc(size, `${at}`));
+  const content = Buffer.concat(chunks);
+  let previous = chunkSigner.first;
+  const encoded = [...chunks, Buffer.alloc(0)].map((chunk) => {
+    previous = chunkSigner.sign("PAYLOAD", previous, sha256(""), sha256(chunk));
+    return Buffer.from(`${chunk.length.toString(16)};chunk-signature=${previous}\r\n${chunk}\r\n`);
+  });
+  const headers = {
+    "x-amz-content-sha256": "STREAMING-AWS4-HMAC-SHA256-PAYLOAD",
+    "x-amz-decoded-content-length": `${content.length}`,
+  };
+  const send = (parts) =>
+    gathered(payloadOf(put(headers), { chunkSigner }, cut(Buffer.concat(parts), [700_000])).body, content.length);
+
+  test.each([0, 1, 280, sizes.length - 1])("a wrong byte in chunk %i fails only its own body", async (at) => {
+    const changed = Buffer.from(encoded[at]);
+    changed[changed.length - 3] ^= 1;
+    const [wrong, right] = await Promise.allSettled([send(encoded.with(at, changed)), send(encoded)]);
+    expect([wrong.reason?.code, right.value?.equals(content)]).toEqual(["SignatureDoesNotMatch", true]);
+  });
+
+  test("they must be in order, and end with a signed empty chunk", async () => {
+    for (const parts of [encoded.with(5, encoded[6]).with(6, encoded[5]), encoded.with(-1, Buffer.from("0\r\n\r\n"))])
+      await expect(send(parts)).rejects.toMatchObject({ code: "SignatureDoesNotMatch" });
+    await expect(send(encoded.slice(0, -1))).rejects.toMatchObject({ code: "IncompleteBody" });
+  });
+});
