@@ -1801,6 +1801,8 @@ export interface Launch {
   readonly storeNodes?: number;
   /** NAMESPACE/NAME of the Helm release that runs this server */
   readonly helmRelease?: string;
+  /** for a SuperNode of a list: HOST:PORT of the DataNode on the same disk */
+  readonly beside?: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */
