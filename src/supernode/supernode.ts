@@ -79,6 +79,7 @@ import { Leader } from "./leader.ts";
 import { exportedSecrets, refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
+import { confirmRevocation } from "./recovery/confirmed-revocation.ts";
 import { formatMissingNodes } from "./snapshot-age.ts";
 import { STANDING_BY, statusReply } from "./status.ts";
 import { joinMembers } from "./voting/join.ts";
@@ -374,7 +375,10 @@ export class SuperNode implements SuperNodeCalls {
   }
 
   async removeAccount({ name }: RemoveAccountRequest, caller?: Caller): Promise<AccountReply> {
-    return { account: await this.#leading().accounts.remove(name, caller) };
+    const leader = this.#leading();
+    const account = await leader.accounts.remove(name, caller);
+    await confirmRevocation(account, this.#parts.nodes, (node) => leader.lastHeartbeat(node) !== undefined);
+    return { account };
   }
 
   async setSecurity({ mode }: SetSecurityRequest, caller?: Caller): Promise<Record<string, never>> {
