@@ -85,6 +85,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly withoutOthers?: boolean | undefined;
   /** See RecoveryParts. */
   readonly lostNodes?: readonly number[] | undefined;
+  /** See WitnessParts. */
+  readonly witnesses?: readonly string[] | undefined;
   /** The old and the new HOST:PORT of SuperNodes that have moved (voting/new-addresses.ts). */
   readonly moves?: readonly (readonly [string, string])[] | undefined;
   /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_TIMEOUT_MS. */
@@ -276,6 +278,7 @@ async function joinCluster(options: SuperNodeOptions, listening: Listening): Pro
     weightsBySize: options.weightsBySize,
     recoverFrom: options.recoverFrom,
     lostNodes: options.lostNodes,
+    witnesses: options.witnesses,
     newAddresses,
     restored: options.restored,
     dropCatalogue: () => deleteDatabase(dataDir.file("catalogue.db")),

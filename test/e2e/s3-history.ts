@@ -20,19 +20,29 @@ interface Condition {
 
 type Told = Pick<RecordedOperation, "outcome"> & Partial<RecordedOperation>;
 
+interface Pace {
+  /** Ends the clients early. */
+  readonly signal?: AbortSignal;
+  /** Each request waits for this first. */
+  readonly pause?: () => Promise<unknown>;
+}
+
 /** Each client sends this many requests, one after another. */
 export async function recordRequests(
-  gateways: readonly S3Gateway[],
+  gateways: readonly Pick<S3Gateway, "send">[],
   bucket: string,
   requests: number,
+  { signal, pause }: Pace = {},
 ): Promise<readonly RecordedOperation[]> {
   const history: RecordedOperation[] = [];
+  const mayGoOn = (count: number): boolean => count < requests && !signal?.aborted;
   const clients = Array.from({ length: CLIENTS }, async (_, client) => {
     const random = seededRandom(client);
     const pick = <Item>(items: readonly Item[]) => items[Math.floor(random.unit() * items.length)];
     /** The version that this client has read last, by object. */
     const known = new Map<string, Known>();
-    for (let count = 0; count < requests; count++) {
+    for (let count = 0; mayGoOn(count); count++) {
+      await pause?.();
       const gateway = pick(gateways);
       const asked = pick(REQUESTS) ?? "get";
       const path = `/${bucket}/history/${Math.floor(random.unit() * OBJECTS)}`;

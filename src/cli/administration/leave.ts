@@ -5,10 +5,10 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
 import { thinStripes } from "../../core/cluster/capacity/storage.ts";
-import { standingOf } from "../../core/cluster/map/standing.ts";
+import { standingOf, writesEverywhere } from "../../core/cluster/map/standing.ts";
 import { formatRebalance } from "../../core/views/cluster.ts";
 import { formatStorageStatus } from "../../core/views/storage.ts";
-import type { LeaveReply, NodeStatus, StatusReply } from "../../core/wire/messages.ts";
+import type { ClusterMap, LeaveReply, NodeStatus, StatusReply } from "../../core/wire/messages.ts";
 import { NodeState, Standing } from "../../core/wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
@@ -49,8 +49,9 @@ export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expe
 }
 
 /** What may be lost with dead DataNodes, as the end of a sentence. Empty if nothing. */
-export function formatLoss({ losing, shardLoss }: Pick<LeaveReply, "losing" | "shardLoss">): string {
-  const writes = losing === 0 ? "" : `; acknowledged writes may be lost in ${formatMany(losing, "partition")}`;
+export function formatLoss({ losing, shardLoss }: Pick<LeaveReply, "losing" | "shardLoss">, map?: ClusterMap): string {
+  const what = map && writesEverywhere(map) ? "unacknowledged writes that clients have read" : "acknowledged writes";
+  const writes = losing === 0 ? "" : `; ${what} may be lost in ${formatMany(losing, "partition")}`;
   return `${writes}${shardLoss ? `; large files may be lost: ${shardLoss}` : ""}`;
 }
 

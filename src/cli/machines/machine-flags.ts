@@ -113,13 +113,16 @@ export function clusterShapeOf(flags: SupervisorFlags, list: MachineList): Clust
   const refused = {
     "--temp": flags.temp,
     "--nodes": flags.nodes !== undefined,
-    "--supernodes": flags.supernodes !== undefined,
     "--no-restart-nodes": flags.restartNodes === false,
   };
   const [flag] = Object.entries(refused).find(([, isGiven]) => isGiven) ?? [];
   if (flag !== undefined) throw usage(`${flag} cannot be combined with a list of directories, which decides what servers run`);
+  if (flags.supernodes !== undefined && list.length > 1)
+    throw usage("--supernodes cannot be combined with a list of several machines, which decides where SuperNodes run");
   const disks = countDisks(list);
-  const quorum = withReplicas(flags.quorum ?? `majority,n=${copiesFor(list)}`, copiesFor(list));
+  // A majority of two is both, so every write is on each disk. Reads then need only one of them.
+  const usual = list.length === 1 && disks === 2 ? "read-optimized" : "majority";
+  const quorum = withReplicas(flags.quorum ?? `${usual},n=${copiesFor(list)}`, copiesFor(list));
   const policy = parseQuorumSpec(quorum);
   if (policy.n > disks) throw usage(`--quorum ${quorum} needs ${policy.n} disks, but the list has ${disks}`);
   const storage = storageFor(flags, Number.POSITIVE_INFINITY);

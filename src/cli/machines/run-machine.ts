@@ -6,6 +6,7 @@ import { formatAddress, formatMany } from "../../core/base/units.ts";
 import type { SetStorageRequest } from "../../core/wire/messages.ts";
 import { hasMoveRecord } from "../../host/minio/migration-record.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
+import { availableMemory } from "../../host/supervisor/machine-limits.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
 import { Disks } from "../../host/supervisor/machines/disks.ts";
@@ -23,13 +24,14 @@ import { setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
-import { applyMemory } from "../flags/memory-flag.ts";
+import { applyMemory, budgetOf } from "../flags/memory-flag.ts";
 import type { Output } from "../output/output.ts";
 import { stopSignal } from "../process/signals.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
 import { type Encryption, encryptionOfDisks, type MinioKms, warnAboutEncryption } from "../serve/minio-encryption.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
+import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import type { StartedCluster } from "../serve/startup-hooks.ts";
@@ -48,6 +50,7 @@ import {
   secretReader,
 } from "./machine-flags.ts";
 import { MachineFront, type OpenFront } from "./machine-front.ts";
+import { superNodeCountOf } from "./supernode-count.ts";
 
 export interface MachineCommand {
   readonly flags: SupervisorFlags & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;
@@ -84,10 +87,20 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
   if (own.isHttps && wanted.s3.tls === undefined)
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
-  requireSeparatePorts([wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])], port, own);
+  const frontPorts = [wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])];
+  requireSeparatePorts(frontPorts, port, own);
   checkChildFlags(flags);
   const processes = { gateway: wanted.gateways, datanode: own.directories.length, supernode: 1 };
-  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
+  const disks = new Disks(own.directories, keyFiles, helper);
+  const { running, ...count } = superNodeCountOf({
+    typed: flags.supernodes,
+    list,
+    quorum,
+    directories: list.length === 1 ? await disks.inspect() : [],
+    others: processes,
+    budgetBytes: budgetOf(flags.memory, processes, availableMemory()).budgetBytes,
+  });
+  const memoryOf = applyMemory(flags.memory, "gateway", { ...processes, supernode: running }, output);
   const mirror = await prepareMirror(flags, output);
   const backup = await prepareBackup(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
@@ -99,7 +112,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const owner = { name: own.name, list, secret: secret() };
   const s3 = { ...wanted.s3, spillDirectories: own.directories };
   const mayChangeRootKey = (): Promise<boolean> => machine.mayChangeRootKey();
-  const disks = new Disks(own.directories, keyFiles, helper);
   const hasRun = async (): Promise<boolean> => (await disks.inspect()).some(({ record, fault }) => record || fault);
   await awaitHosts(output, [wanted.s3.host, wanted.page?.host], hasRun);
   const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output, mayChangeRootKey });
@@ -121,6 +133,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     secret,
     keyFiles,
     quorum,
+    superNodes: { ...count, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
     restored: flags.restored,
     nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
     superFlags: command.childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),

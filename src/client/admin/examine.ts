@@ -212,7 +212,7 @@ function getMap(server: SuperNodeApi, events: EventQueue<MapReply | string>): vo
 
 /** The server read its clock at some moment of the round trip. We assume the middle, so the error is at most half of it. */
 function answerOf(
-  { map, version, wallMs, timeMs, clock: report }: MapReply,
+  { map, version, wallMs, timeMs, clock: report, launch }: MapReply,
   askedWallMs: number,
   askedMs: number,
   clock: Clock,
@@ -224,6 +224,7 @@ function answerOf(
     clockErrorMs: roundTripMs / 2,
     ...(timeMs ? { timeAheadMs: timeMs - (askedWallMs + roundTripMs / 2) } : {}),
     ...(report && { clock: report }),
+    ...(launch?.beside ? { beside: launch.beside } : {}),
     generation: map.generation,
     mapVersion: map.version,
   };

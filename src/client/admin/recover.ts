@@ -14,7 +14,7 @@ import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { hostOf as failureDomainOf } from "../../core/cluster/map/placement.ts";
 import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
 import { isMajority } from "../../core/cluster/map/supernodes.ts";
-import { machineOf } from "../../core/cluster/membership/machines.ts";
+import { machineOf, machinesIn } from "../../core/cluster/membership/machines.ts";
 import { partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { outcomeOf } from "../../core/doctor/exposure.ts";
@@ -69,9 +69,11 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
     losingShards: 0,
   };
   if (hasMajority && onlySuperNodes) return lossless;
-  if (hasMajority && up.length > 1)
+  // The SuperNodes of a single machine can keep their majority while most of its disks are lost.
+  if (hasMajority && up.length > 1 && !(isListed(map) && machinesIn(map).length === 1))
     throw refusal(`${names(up)} answer, and are a majority. Use \`qdfs replace\` for what has failed`);
-  if (up.length > 1) throw refusal(`${names(up)} answer, and only one SuperNode can continue alone. Stop the others first`);
+  if (!hasMajority && up.length > 1)
+    throw refusal(`${names(up)} answer, and only one SuperNode can continue alone. Stop the others first`);
   const alive = map.nodes.find(({ number, grpc }) => live.has(number) && lostSuperNodes.some((one) => isOn(one, grpc, survivor)));
   const isEnough = onlySuperNodes || (isListed(map) && (alive !== undefined || survivor === undefined));
   if (isEnough && canRecoverSuperNodes(observations)) return lossless;
@@ -83,7 +85,9 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const skippedNodes = [...lostNodes, ...dead];
   // The last replicas of a partition cannot be given up. The other partitions still need a SuperNode for S3.
   if (survivor === undefined && lost.length > 0) return { ...lossless, skippedNodes, losing: lost.length };
-  if (hasMajority && lostNodes.length > 0 && unreadable.length === 0 && partitionsLosingWrites(map, lostNodes) === 0)
+  // `qdfs remove --dead` needs N other DataNodes, so only a recovery lets one of two disks take writes again.
+  const hasQuorum = unreadable.length === 0 && live.size >= map.policy.w;
+  if (hasMajority && lostNodes.length > 0 && hasQuorum && partitionsLosingWrites(map, lostNodes) === 0)
     throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
   const losing = partitionsLosingWrites(map, lostNodes);
   const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);

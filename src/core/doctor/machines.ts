@@ -39,7 +39,7 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   if (outcome.lost.length > 0) return [SALVAGE];
   if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
-    const canRecover = !hasSeveral(map) && outcome.unreadable.length > 0;
+    const canRecover = (!hasSeveral(map) || machinesIn(map).length === 1) && outcome.unreadable.length > 0;
     return [replacementWithLoss(names), ...(canRecover ? [RECOVERY_WITH_LOSS] : [])];
   }
   const staying = placeable(map).filter(({ number }) => live.has(number));

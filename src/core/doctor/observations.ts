@@ -24,6 +24,8 @@ export interface ServerAnswer {
   readonly timeAheadMs?: number;
   /** Only from a DataNode of version 0.4 or later. */
   readonly clock?: ClockReport;
+  /** Only from a SuperNode of `qdfs server` 0.8 or later: HOST:PORT of the DataNode on the same disk. */
+  readonly beside?: string;
   readonly generation: number;
   readonly mapVersion: number;
 }

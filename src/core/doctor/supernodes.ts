@@ -9,6 +9,7 @@ import { isOpen } from "../cluster/accounts.ts";
 import { followNeed } from "../cluster/map/generation.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
+import { placeable } from "../cluster/map/standing.ts";
 import { hasSeveral, isMajority, isVoter, superNodeName, superNodesOf } from "../cluster/map/supernodes.ts";
 import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import type { ClusterMap } from "../wire/messages.ts";
@@ -87,6 +88,7 @@ export function superNodeFindings(observations: Observations): readonly DoctorFi
     ...alarmFindings(observations),
     ...(isLed ? members.flatMap((member) => awayFindings(observations, member)) : [noneLeads(observations, members)]),
     ...placementFindings(map, members),
+    ...singleMachineFindings(observations, members),
   ];
 }
 
@@ -172,6 +174,29 @@ function alarmFindings({ status }: Observations): readonly DoctorFinding[] {
     if (alarm.startsWith(OWN_ALARM)) return [finding("supernode-alarm", "warning", `alarm for the ${alarm}`)];
     return others.some((start) => alarm.startsWith(start)) ? [finding("supernode-alarm", "warning", `alarm for ${alarm}`)] : [];
   });
+}
+
+/** Names the steps with which a single machine serves without any one of its disks. A new store needs neither. */
+function singleMachineFindings({ map }: Observations, members: readonly ObservedSuperNode[]): readonly DoctorFinding[] {
+  const { n, w, r } = map.policy;
+  if (!isListed(map) || machinesIn(map).length > 1 || n === 1) return [];
+  const disks = placeable(map).length;
+  const findings: DoctorFinding[] = [];
+  if (members.length < Math.min(ENOUGH, disks)) {
+    const what =
+      members.length === 1
+        ? `this machine has ${disks} disks, but only one SuperNode: without its disk, files cannot be listed, and S3 cannot start`
+        : `this machine has ${disks} disks, but only two SuperNodes: without the leader's disk, the cluster cannot change`;
+    const fix = [
+      "qdfs server … --supernodes 3   # restart with this flag once; if you have, the log says why a SuperNode is missing",
+    ];
+    findings.push(finding("few-supernodes", "note", what, { fix }));
+  }
+  if (disks === 2 && n === 2 && w === 2 && r === 2) {
+    const fix = ["qdfs quorum set read-optimized,n=2   # then either disk serves reads"];
+    findings.push(finding("reads-need-both-disks", "note", "every write is on both disks, but reads need both, too", { fix }));
+  }
+  return findings;
 }
 
 /** Advises spreading the SuperNodes over machines, if there are enough. Only DataNodes report which machine they run on. */

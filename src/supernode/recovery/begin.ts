@@ -31,6 +31,7 @@ import { joinMembers } from "../voting/join.ts";
 import type { NewAddresses } from "../voting/new-addresses.ts";
 import { mapsAt, refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
+import { consultWitnesses, type WitnessParts } from "./witnesses.ts";
 
 export interface JoinSettings {
   /** HOST:PORT of SuperNodes that are already members of the cluster. */
@@ -41,7 +42,7 @@ export interface JoinSettings {
   readonly retention?: Retention | undefined;
 }
 
-export interface BeginParts {
+export interface BeginParts extends Pick<WitnessParts, "witnesses"> {
   readonly runtime: Runtime;
   readonly control: ControlDialer;
   readonly maps: MapStore;
@@ -120,6 +121,7 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
     await maps.save(self === undefined ? opened : withoutOthers(opened, { ...self, address })); // before any DataNode hears of it (I1)
     return;
   }
+  if (parts.witnesses !== undefined) await consultWitnesses(parts, stored);
   const strikesOff = self !== undefined && parts.withoutOthers === true;
   const inForce = strikesOff ? await newestInForce(parts, stored, self.number) : stored;
   const base = strikesOff ? withoutOthers(baseOf(inForce, vote.accepted), self) : baseOf(stored, vote.accepted);

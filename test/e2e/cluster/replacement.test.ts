@@ -111,7 +111,13 @@ test.if(WITH_MACHINES)(
 test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is replaced", async () => {
   await using network = await TestNetwork.create(1);
   const [node1] = network.machines;
-  const { readies, objects } = await startedCluster(network, [`${network.mount}/data{1...3}`, "--bucket", BUCKET]);
+  const { readies, objects } = await startedCluster(network, [
+    `${network.mount}/data{1...3}`,
+    "--supernodes",
+    "1",
+    "--bucket",
+    BUCKET,
+  ]);
   const { name, others } = failDisk(node1, readies[0], "data1");
   await untilSuggested(node1, `qdfs replace ${name}`);
   expect(await type(node1, "replace-disk", { "dn-3": name })).toEndWith("every file has 3 copies\n");
@@ -125,7 +131,13 @@ test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is repl
 test.if(WITH_MACHINES)("a replacement that begins while the failed disk's SuperNode still answers rebuilds it, too", async () => {
   await using network = await TestNetwork.create(1);
   const [node1] = network.machines;
-  const { readies, objects } = await startedCluster(network, [`${network.mount}/data{1...3}`, "--bucket", BUCKET]);
+  const { readies, objects } = await startedCluster(network, [
+    `${network.mount}/data{1...3}`,
+    "--supernodes",
+    "1",
+    "--bucket",
+    BUCKET,
+  ]);
   const { name } = failDisk(node1, readies[0], "data1");
   expect(await node1.ok(["replace", name])).toEndWith("every file has 3 copies\n");
   await objects.compare(node1);

@@ -95,7 +95,7 @@ test.if(WITH_MACHINES)("the second of two machines goes on without the first, wh
 test.if(WITH_MACHINES)("the only SuperNode moves off a disk that is retired", async () => {
   await using network = await TestNetwork.create(1);
   const [node1] = network.machines;
-  const { objects } = await startedCluster(network, [`${network.mount}/data{1...4}`, "--bucket", BUCKET]);
+  const { objects } = await startedCluster(network, [`${network.mount}/data{1...4}`, "--supernodes", "1", "--bucket", BUCKET]);
   await node1.ok(["drain", nodeOn(node1, "data1")]);
   const removal = await node1.run(["remove", nodeOn(node1, "data1")]);
   expect(removal).toMatchObject({ exit: 0, stderr: expect.stringContaining("the cluster secret, which cannot be revoked") });

@@ -147,7 +147,7 @@ test.if(WITH_MACHINES)("six encrypted disks of one machine use 4+2, take a seven
   await objects.compare(node1);
   const lost = /should hold (dn-\d+)/.exec(run.log())?.[1] ?? "";
   await until(async () => (await node1.run(["remove", "--dead", lost])).exit === 0, `${lost} is removed`);
-  await untilSettled(node1, 7, 1);
+  await untilSettled(node1, 7);
   await node1.stop();
 
   const [others, ...secret] = network.list(3, 2);

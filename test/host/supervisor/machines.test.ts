@@ -111,7 +111,11 @@ describe("the list", () => {
 
   test("sets N, and an erasure code must fit its machines before anything is created", () => {
     const shape = (word, flags = {}) => clusterShapeOf({ port: "7000", acceptRisk: false, ...flags }, parseMachineList([word]));
-    expect(["/d{1...2}", "http://n{1...4}/d"].map((word) => shape(word).quorum)).toEqual(["majority,n=2", "majority,n=3"]);
+    expect(["/d{1...2}", "http://n{1...2}/d", "/d{1...3}"].map((word) => shape(word).quorum)).toEqual([
+      "read-optimized,n=2",
+      "majority,n=2",
+      "majority,n=3",
+    ]);
     for (const word of ["/d{1...6}", "http://n{1...3}/d{1...2}"]) expect(shape(word, { storage: "4+2" }).storage.k).toBe(4);
     for (const word of ["/d{1...5}", "http://n{1...2}/d{1...3}"])
       expect(() => shape(word, { storage: "4+2" })).toThrow("does not fit");

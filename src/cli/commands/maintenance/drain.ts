@@ -70,6 +70,8 @@ export class DrainCommand extends ClientCommand {
       }
       output.notice(plan);
       const { mapVersion } = await waitFor(client, output, drained(number), leaveProgress(number));
+      const { untilSuperNodeLeft } = await import("../../machines/leaving-supernodes.ts");
+      await untilSuperNodeLeft(client, client.map, number, output);
       output.row(
         { ...row, state: "drained", mapVersion },
         `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,

@@ -15,7 +15,7 @@ import { andList } from "../../../core/base/text.ts";
 import { formatCopies, formatMany } from "../../../core/base/units.ts";
 import type { ObservedMap } from "../../../core/cluster/health/health.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
-import { deadOf } from "../../../core/cluster/map/standing.ts";
+import { deadOf, writesEverywhere } from "../../../core/cluster/map/standing.ts";
 import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
@@ -140,7 +140,9 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
   await untilSurvivorLeads(ports, { ...plan, lostNodes: [] });
 }
 
-function formatPlan(plan: RecoveryPlan, lost: readonly string[], { partitions, policy }: ClusterMap): string {
+function formatPlan(plan: RecoveryPlan, lost: readonly string[], map: ClusterMap): string {
+  const { partitions, policy } = map;
+  const writes = writesEverywhere(map) && !plan.onlySuperNodes ? "Unacknowledged" : "Acknowledged";
   const { losing, losingShards, quorum } = plan;
   const some = (count: number): string => (count === partitions.length ? "any partition" : formatMany(count, "partition"));
   return [
@@ -152,7 +154,7 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], { partitions, p
       ? plan.onlySuperNodes
         ? "All DataNodes are kept"
         : "The survivors have every acknowledged write"
-      : `Acknowledged writes and deletes that had not reached the survivors may be lost, in ${some(losing)}`,
+      : `${writes} writes and deletes that had not reached the survivors may be lost, in ${some(losing)}`,
     ...(losingShards > 0 ? [`Erasure-coded files are lost if they have a chunk in ${some(losingShards)}`] : []),
     ...(quorum.n < policy.n ? [`Each file then has ${formatCopies(quorum.n)} instead of ${policy.n}`] : []),
   ].join(". ");

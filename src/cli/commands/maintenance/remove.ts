@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { replaced } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/client.ts";
 import { backoff, deadline, retry } from "../../../core/base/concurrency/retry.ts";
-import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
@@ -93,7 +93,7 @@ export class RemoveCommand extends ClientCommand {
         losingPartitions: reply.losing,
         shardLoss: reply.shardLoss || null,
       };
-      const plan = `${name}: ${formatLeavePlan(row)}${formatLoss(reply)}`;
+      const plan = `${name}: ${formatLeavePlan(row)}${formatLoss(reply, before)}`;
       if (this.dryRun || (this.dead && this.noWait)) {
         output.row({ ...row, state: this.dryRun ? "planned" : "removing" }, plan);
         return Exit.DONE;
@@ -101,7 +101,9 @@ export class RemoveCommand extends ClientCommand {
       if (this.dead) output.notice(plan);
       const rebuild = { goal: replaced(number), dead: [number], before, acceptLoss: this.acceptLoss };
       const status = this.dead ? await waitForRebuild(client, output, rebuild, leaveProgress(number)) : undefined;
-      await releaseDisk(output, before, number, this.acceptLoss || formatLoss(reply) !== "");
+      const { untilSuperNodeLeft } = await import("../../machines/leaving-supernodes.ts");
+      await untilSuperNodeLeft(client, before, number, output);
+      await adviseOnDisk(output, before, number, this.acceptLoss || formatLoss(reply) !== "");
       const fields = { ...row, state: "removed", ...lackingFields(status) };
       output.row(fields, `${name} was removed${formatLacking(status)}`);
       return Exit.DONE;
@@ -136,24 +138,15 @@ async function awaitMovingSuperNode(client: Client, number: number): Promise<voi
   );
 }
 
-/** A disk of `qdfs server` also holds the machine's token, and perhaps its SuperNode, which the server moves to another disk. */
-async function releaseDisk(output: Output, before: ClusterMap, number: number, mayHoldLostData: boolean): Promise<void> {
+/** A disk of `qdfs server` also holds the machine's token, and perhaps the cluster key. */
+async function adviseOnDisk(output: Output, before: ClusterMap, number: number, mayHoldLostData: boolean): Promise<void> {
   const node = before.nodes.find((one) => one.number === number);
   const machine = node && machineOf(node);
   if (node === undefined || machine === undefined || accountsOf(before, machine).length === 0) return;
   if (nodesOn(before, machine).length === 1)
     return output.notice(shellCommand`that was the last disk of ${machine}. If the machine leaves, run: qdfs retire ${machine}`);
-  const [{ localRepair }, { formatSecretsLeft }] = await Promise.all([
-    import("../../machines/local-repair.ts"),
-    import("../../machines/departure.ts"),
-  ]);
+  const { formatSecretsLeft } = await import("../../machines/departure.ts");
   const hadSuperNode = superNodesOn(before, machine).length > 0;
-  const repair = hadSuperNode ? await localRepair(before.clusterId, machine).catch(ignoreFailure) : undefined;
-  const isReleased = await repair?.({ step: "release-disks" }).then(() => true, ignoreFailure);
-  if (hadSuperNode && !isReleased)
-    output.notice(
-      `if the disk has a directory "super", keep it mounted until ${machine} has moved that SuperNode to another disk`,
-    );
   output.notice("take its directory off the list first, or the empty disk joins again as a new DataNode");
   output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true, mayHoldLostData }));
 }

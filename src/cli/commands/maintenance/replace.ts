@@ -86,7 +86,9 @@ export class ReplaceCommand extends ClientCommand {
       const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
       const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
       const plan =
-        failed.length === 0 ? `nothing of ${andList(names)} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
+        failed.length === 0
+          ? `nothing of ${andList(names)} is left to replace`
+          : `to be replaced: ${places}${formatLoss(loss, before.map)}`;
       for (const line of await describeNeededDisks(client, nodes)) output.notice(line);
       if (dryRun) {
         output.row({ ...row, state: "planned" }, plan);
@@ -100,6 +102,8 @@ export class ReplaceCommand extends ClientCommand {
       await checkRoom(client, output, (map) => map, { onlyWarn: true });
       const rebuild = { goal: restored(nodes), dead: nodes, before: before.map, acceptLoss };
       const status = await waitForRebuild(client, output, rebuild, REPAIR_PROGRESS);
+      const { untilSuperNodeLeft } = await import("../../machines/leaving-supernodes.ts");
+      for (const node of nodes) await untilSuperNodeLeft(client, before.map, node, output);
       await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
       const mayHoldLostData = acceptLoss || formatLoss(loss) !== "";
       for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
@@ -111,13 +115,19 @@ export class ReplaceCommand extends ClientCommand {
   }
 
   /**
-   * With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map.
-   * Returns whether it has been rebuilt.
+   * With fewer than three machines, the failed disks may have held the SuperNodes that can change the map. Returns whether
+   * another one has been rebuilt, or continues without them.
    */
   async #rebuildSuperNode(output: Output, observations: Observations, targets: readonly Target[]): Promise<boolean> {
     const { map, superNodes } = observations;
     const [only, other] = superNodes;
-    if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return false;
+    if (isListed(map) && other !== undefined) {
+      const { continueWithoutDisks } = await import("../../machines/leaving-supernodes.ts");
+      const outcome = await continueWithoutDisks(observations, targets, this);
+      if (outcome !== undefined) output.notice(outcome);
+      return outcome !== undefined;
+    }
+    if (!isListed(map) || only === undefined || typeof only.answer !== "string") return false;
     if (!canFollowNewSuperNode(observations)) return false; // that needs `qdfs recover`, as the next step says
     const replaced = silentNodes(observations, targets).map(lastAddressOf);
     const { localRepair, rebuildRequest } = await import("../../machines/local-repair.ts");

@@ -65,7 +65,7 @@ export class RetireCommand extends ClientCommand {
         throw new QdfsError("WRONG_STATE", "this cluster has no list of machines. Use `qdfs drain` and `qdfs remove` instead");
       const { nodes, superNodes, machinesLeft, after } = planRetirement(map, machine, dead);
       for (const number of superNodes) await client.removeSuperNode(number, { dryRun: true });
-      const loss = dead ? formatLoss(await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false })) : "";
+      const loss = dead ? formatLoss(await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false }), client.map) : "";
       // Giving up a lost machine can end an outage, so a lack of room does not prevent it.
       await checkRoom(client, output, () => after, { onlyWarn: dead || this.ignoreSpace });
       const row = { machine, dryRun, nodes: nodes.map(nodeName), supernodes: superNodes.map(superNodeName) };

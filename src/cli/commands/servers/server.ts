@@ -41,6 +41,9 @@ export class MinioServerCommand extends UpCommand {
       machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
+      A new store on a single machine runs a SuperNode on each of up to three disks, so that it serves without any one of them.
+      --supernodes 3 gives them to an existing store, and --supernodes 1 removes them. The store remembers the number.
+
       The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
 

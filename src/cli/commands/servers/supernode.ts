@@ -185,6 +185,9 @@ export class SuperNodeCommand extends ServerCommand {
   /** `qdfs server` sets these two flags for `qdfs recover` and `qdfs renumber`. */
   readonly lostNode = Option.Array("--lost-node", { hidden: true });
   readonly moved = Option.Array("--moved", { hidden: true });
+  /** `qdfs server` names the DataNode on the same disk, and the DataNodes that start together with this SuperNode. */
+  readonly beside = Option.String("--beside", { hidden: true });
+  readonly witness = Option.Array("--witness", { hidden: true });
 
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   override async run(output: Output): Promise<Exit> {
@@ -234,6 +237,7 @@ export class SuperNodeCommand extends ServerCommand {
       withoutOthers: this.withoutOthers,
       lostNodes: this.lostNode?.map(nodeNamed),
       moves: this.moved?.map((pair) => pair.split(",")).map(([from = "", to = from]) => [from, to]),
+      witnesses: this.witness,
       restored: this.restored,
       recoveryTimeoutMs,
       secure: this.#isSecure(),
@@ -246,7 +250,7 @@ export class SuperNodeCommand extends ServerCommand {
       replaceKeys: this.newKeys,
       audit,
       auditAnchor: this.auditAnchor,
-      launch: this.launch(),
+      launch: { ...this.launch(), beside: this.beside ?? "" },
       openFiles: loadFiles,
       page: await this.pageFor(listening, runtime),
       keyFiles,

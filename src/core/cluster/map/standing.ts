@@ -65,3 +65,8 @@ export function survivorsOf(set: ReplicaSet, dead: ReadonlySet<NodeNumber>): Rep
 export function losesWrites({ nodes, w, r }: ReplicaSet, dead: ReadonlySet<NodeNumber>): boolean {
   return nodes.filter((node) => dead.has(node)).length >= Math.min(w, nodes.length - r + 1);
 }
+
+/** True if every replica has every acknowledged write, so that `losesWrites` is only about writes that were in progress. */
+export function writesEverywhere({ partitions }: ClusterMap): boolean {
+  return partitions.every(({ sets }) => sets.every(({ nodes, w }) => w === nodes.length));
+}

@@ -4,6 +4,7 @@
  */
 
 import { type Client, connect } from "../../../client/connect.ts";
+import { deadline } from "../../../core/base/concurrency/retry.ts";
 import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
@@ -36,6 +37,8 @@ const IDLE_MS = 30_000;
 const QUIET_MS = 3_000;
 /** S3 waits this long at most for the machine's own servers, so that its first requests need not be retried. */
 const OWN_SERVERS_MS = 5_000;
+/** How long a new store, or a command, waits at most for the further SuperNodes of a single machine. */
+const FURTHER_MS = 30_000;
 
 /** The parts that exist once the machine is a member. */
 export interface Member {
@@ -55,6 +58,10 @@ export class ClusterTasks {
   #hasPredecessor = false;
   /** The map up to which DataNodes from outside the list were reported. */
   #reported: ClusterMap | undefined;
+  /** How many rounds have reached the leader, and up to which round a command waits. */
+  #rounds = 0;
+  #awaitedRounds = 0;
+  #foundedMs: number | undefined;
   #isStopped = false;
 
   constructor(options: MachineOptions, member: Member, machineKey: string, log: WaitingLog) {
@@ -81,15 +88,19 @@ export class ClusterTasks {
         this.#hasPredecessor ||
         this.#onComplete !== undefined ||
         servers.hasNewcomers ||
+        this.#rounds < this.#awaitedRounds ||
         state.record.copies < copiesFor(this.#options.list);
       if (!isBusy && performance.now() - reachedMs < IDLE_MS) continue;
       try {
         const client = await this.#connected(state);
         if (!isOpen) refuseIfLeft(client.map, state, false);
+        const isElecting = this.#rounds === 0 && servers.further.current.length > 1;
+        const isStarting = servers.isStarting || isElecting;
         // This comes first, because S3 can serve without a leader.
-        isOpen ||= !state.record.isFounding && (!servers.isStarting || performance.now() - startedMs >= OWN_SERVERS_MS);
+        isOpen ||= !state.record.isFounding && (!isStarting || performance.now() - startedMs >= OWN_SERVERS_MS);
         if (isOpen) onOpen();
         await this.#tend(client);
+        this.#rounds += 1;
         reachedMs = performance.now();
         this.#log.note("cluster", undefined);
       } catch (error) {
@@ -138,6 +149,14 @@ export class ClusterTasks {
     const { state, servers } = this.#member;
     const client = await this.#connected(state);
     await servers.releaseDisks(await client.refreshMap());
+    if (servers.further.wanted === 1) return;
+    // The round in progress may have read the map before the command changed it.
+    this.#awaitedRounds = this.#rounds + 2;
+    const isLate = deadline(this.#options.runtime.clock, FURTHER_MS);
+    while ((this.#rounds < this.#awaitedRounds || servers.isChangingSuperNodes) && !this.#isStopped) {
+      if (isLate()) throw new QdfsError("CLUSTER_WAITING", "its SuperNodes are still changing; see its log");
+      await Bun.sleep(POLL_MS / 5);
+    }
   }
 
   /**
@@ -174,11 +193,18 @@ export class ClusterTasks {
       "missing",
       isWaiting ? `${what} when all servers have joined. Waiting for those of ${andList(missing)}` : undefined,
     );
-    if (missing.length > 0) return;
+    if (missing.length > 0 || this.#awaitsFurtherSuperNodes()) return;
     if (isGrowing) await this.#addCopies(state, client, map);
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
     if (own === list[0]) state.update({ isFounding: false });
+  }
+
+  /** A new store tolerates the loss of a disk from its first request on, unless a further SuperNode cannot start. */
+  #awaitsFurtherSuperNodes(): boolean {
+    const { state, servers } = this.#member;
+    this.#foundedMs ??= performance.now();
+    return state.record.isFounding && servers.further.isChanging && performance.now() - this.#foundedMs < FURTHER_MS;
   }
 
   async #tendAccounts(client: Client, map: ClusterMap): Promise<void> {

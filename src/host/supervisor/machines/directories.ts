@@ -19,6 +19,9 @@ import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./mac
 /** The system errors that come from a disk or its driver, and not from a mistake in the command. */
 const DISK_ERRORS: readonly string[] = ["EIO", "ENXIO", "ENODEV", "ENOTCONN", "ECONNABORTED", "ESTALE", "EUCLEAN", "EBADMSG"];
 
+/** How far the ports of a single machine's further SuperNodes are above --port. */
+export const FURTHER_OFFSETS: readonly number[] = [1, 2];
+
 /** The data directory of one server. */
 export interface ServerDirectory {
   readonly path: string;
@@ -28,6 +31,8 @@ export interface ServerDirectory {
   readonly identity: Identity | undefined;
   /** Whether the server has got its keys, which happens before it is admitted. */
   readonly hasKeys?: boolean;
+  /** Set for a further SuperNode: one of FURTHER_OFFSETS. */
+  readonly portOffset?: number;
 }
 
 export interface Directory {
@@ -39,6 +44,8 @@ export interface Directory {
   /** There is one, unless the directory comes from `qdfs up --nodes`. */
   readonly dataNodes: readonly ServerDirectory[];
   readonly superNode: ServerDirectory;
+  /** Where the further SuperNodes would be on this disk. Usually, one of these exists at most. */
+  readonly further: readonly ServerDirectory[];
   /** Why the directory cannot be read, as when its disk has failed. The other fields then describe an empty directory. */
   readonly failure?: QdfsError | undefined;
   /** Set if the cause of `failure` is the disk, so that it is worth waiting for. */
@@ -73,9 +80,23 @@ export function clusterIdsOf({ record, dataNodes, superNode }: Directory): reado
   return [...new Set(ids)].filter((id) => id !== "");
 }
 
+/** The name says which port the SuperNode has, so that follows the disk to any path. Releases before 0.8.0 ignore these names. */
+function furtherDirectories(read: (name: string) => ServerDirectory): readonly ServerDirectory[] {
+  return FURTHER_OFFSETS.map((portOffset) => ({ ...read(`${SUPER}-${portOffset + 1}`), portOffset }));
+}
+
 export function unusableDirectory(path: string, failure: QdfsError, fault: DiskFault | undefined): Directory {
   const server = (name: string): ServerDirectory => ({ path: join(path, name), place: join(path, name), identity: undefined });
-  return { path, root: path, record: undefined, dataNodes: [server("dn1")], superNode: server(SUPER), failure, fault };
+  return {
+    path,
+    root: path,
+    record: undefined,
+    dataNodes: [server("dn1")],
+    superNode: server(SUPER),
+    further: furtherDirectories(server),
+    failure,
+    fault,
+  };
 }
 
 /** Returns the directory as an unusable one if it belongs to another cluster or machine than `own`. */
@@ -140,6 +161,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
       record: readMachineRecord(root, keyFiles),
       dataNodes: names.map(read),
       superNode: read(SUPER),
+      further: furtherDirectories(read),
     };
   } catch (error) {
     const failure = asFailure(error instanceof QdfsError ? error : asDataDirFailure(error, path));

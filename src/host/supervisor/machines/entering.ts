@@ -24,7 +24,7 @@ import { askMachine, type MachineReport } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { MachineState, placesOf } from "./machine-state.ts";
 import { type DiskOwner, mustAwaitDisks, problemsOf, sortDirectories } from "./own-disks.ts";
-import { type Holdings, holdingsOf } from "./own-state.ts";
+import { type Holdings, holdingsOf, newestRecord } from "./own-state.ts";
 import { formatUnconfirmed, formerNameOf, mergeRenames, type Renames, renamesIn } from "./renames.ts";
 import { type Answers, isUnlisted, mayBeRetired, planStart, type StartPlan } from "./start-plan.ts";
 
@@ -123,7 +123,7 @@ export class EnteringMachine {
 
   /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, ClusterFounder.run and the constructor */
   async attempt(): Promise<MachineState | undefined> {
-    const { list, disks, keyFiles, say } = this.#options;
+    const { list, disks, keyFiles, superNodes, say } = this.#options;
     const answers = await askOthers(this.#options, this.machineKey);
     this.#directories = sortDirectories(await disks.inspect(), this.#owner); // a disk may have been mounted meanwhile
     if (mustAwaitDisks(this.#directories, this.#owner)) {
@@ -146,6 +146,7 @@ export class EnteringMachine {
     const state = await MachineState.open({ ...record, revision }, disks);
     try {
       state.update({ token: withAddresses(this.#options, token, known) });
+      if (superNodes.asked !== undefined) state.update({ superNodes: superNodes.asked });
       refuseIfGivenUp(state, answers);
     } finally {
       await state.stored();
@@ -188,20 +189,23 @@ export class EnteringMachine {
   }
 
   async #found(secret: string): Promise<MachineRecord> {
-    const { list, quorum, say } = this.#options;
+    const { list, quorum, superNodes, say } = this.#options;
     const { holds, record } = this.#holdings;
     const home = this.#home() ?? this.#directories[0];
     assert(home !== undefined, "a machine has a directory");
     say(holds === "empty" ? "creating a new cluster …" : `preparing the cluster in ${home.path} to grow …`);
     const withData = this.#directories.filter(({ dataNodes }) => dataNodes.some(({ identity }) => identity !== undefined));
     const slots = assignSlots(record?.slots ?? {}, placesOf(withData));
+    if (record !== undefined) await this.#founding.removeFurtherSuperNodes(home, this.#directories, record);
     const { map, token } = await this.#founding.run(home, this.#directories, slots, secret);
+    const count = holds === "empty" ? superNodes.ofNewStore : (record?.superNodes ?? 1);
     const reached = map.policy.n < parseQuorumSpec(quorum).n ? map.policy.n : copiesFor(list);
     return {
       ...this.#newRecord(map, token),
       ...(this.#given === undefined && { secret }),
       slots,
       superNodeIn: home.path,
+      ...(count > 1 && list.length === 1 && { superNodes: count }),
       copies: record?.copies ?? reached,
       isFounding: record?.isFounding ?? map.partitions.length === 0,
     };
@@ -247,7 +251,8 @@ export class EnteringMachine {
   }
 
   #home(): Directory | undefined {
-    return this.#directories.find(({ superNode }) => superNode.identity !== undefined);
+    const holders = this.#directories.filter(({ superNode }) => superNode.identity !== undefined);
+    return holders.find(({ path }) => path === newestRecord(this.#directories)?.superNodeIn) ?? holders[0];
   }
 
   get #owner(): DiskOwner {

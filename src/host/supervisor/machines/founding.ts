@@ -12,15 +12,18 @@ import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { formatAddress } from "../../../core/base/units.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
+import { hasSeveral, memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
-import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { type Directory, isMember, type ServerDirectory, storedMapOf } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
 import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
 import { countDisks, LOCAL_MACHINE } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
+import type { MachineRecord } from "./machine-record.ts";
+import { setAside } from "./supernode-directory.ts";
 
 const POLL_MS = 100;
 /** The servers of a previous start may hold their directories and ports for a moment longer. */
@@ -61,6 +64,44 @@ export class ClusterFounder {
     } finally {
       await this.stop();
     }
+  }
+
+  /**
+   * Leaves the SuperNode in `home` as the only one, because only then can it get another address or secret. All servers have
+   * stopped again when this returns.
+   * @throws QdfsError why a SuperNode did not start, or could not be removed
+   */
+  async removeFurtherSuperNodes(home: Directory, directories: readonly Directory[], { token }: MachineRecord): Promise<void> {
+    const { port, superFlags, keyFiles, runtime, say } = this.#options;
+    const map = storedMapOf(home.superNode, keyFiles);
+    const further = directories.flatMap((directory) => directory.further.filter(isMember));
+    if (map !== undefined && hasSeveral(map)) {
+      say("removing the further SuperNodes of this machine …");
+      const args = [...superFlags, "--existing"];
+      const start = (one: ServerDirectory) => this.#start(one, { role: "supernode", port: port + (one.portOffset ?? 0), args });
+      const members = further.filter(({ identity }) => memberWith(map, identity?.diskId ?? ""));
+      try {
+        await start(home.superNode);
+        await Promise.all(members.map((one) => start(one).catch(ignoreFailure))); // a majority is enough
+        const client = await connect({ addresses: [token], runtime, cacheDir: null });
+        await this.#patiently(() => this.#removeOthers(client), "WRONG_STATE").finally(() => client.close());
+      } finally {
+        await Promise.all(this.#children.splice(0).map((child) => child.stop()));
+      }
+    }
+    for (const directory of further) await setAside(directory);
+  }
+
+  /** Removes all SuperNodes but the first. @throws QdfsError CLUSTER_WAITING until that one leads alone */
+  async #removeOthers(client: Client): Promise<void> {
+    const { supernodes = [] } = await client.status({ eventual: true });
+    const others = supernodes.filter(({ address }) => address !== formatAddress(LOCAL_MACHINE, this.#options.port));
+    for (const { number } of others.toSorted((a, b) => Number(a.up) - Number(b.up)))
+      await client.removeSuperNode(number).catch((error: unknown) => {
+        if (codeOf(error) !== "NOT_FOUND") throw error;
+      });
+    if (others.length > 0 || supernodes.some(({ leads }) => !leads))
+      throw new QdfsError("CLUSTER_WAITING", "the first SuperNode of this machine does not lead alone yet");
   }
 
   /** Stops the DataNodes first, because they report their last changes to the SuperNode. */

@@ -16,8 +16,11 @@ function diskIdOf({ identity }: ServerDirectory): string {
 
 /** Whether all DataNodes in the directory are being drained, or were removed. */
 export function isLeaving(map: ClusterMap, { dataNodes }: Directory): boolean {
-  const draining = map.nodes.filter((node) => standingOf(node) === Standing.DRAINING).map(({ diskId }) => diskId);
-  return dataNodes.map(diskIdOf).every((diskId) => draining.includes(diskId) || isRemovedDisk(map, diskId));
+  return dataNodes.every((dataNode) => isLeavingDisk(map, diskIdOf(dataNode)));
+}
+
+export function isLeavingDisk(map: ClusterMap, diskId: string): boolean {
+  return map.nodes.some((node) => node.diskId === diskId && standingOf(node) === Standing.DRAINING) || isRemovedDisk(map, diskId);
 }
 
 /** Whether the cluster has gone on without this SuperNode, whose HOST:PORT is `address`. The map must be the leader's. */

@@ -21,11 +21,18 @@ export interface MachineOptions {
   readonly keyFiles: KeyFiles | undefined;
   /** The quorum of a new cluster, and of one that grows, as --quorum takes it. */
   readonly quorum: string;
+  /** On how many disks a single machine runs a SuperNode. An existing store keeps its number, unless another one is `asked`. */
+  readonly superNodes: {
+    readonly asked: number | undefined;
+    readonly ofNewStore: number;
+    /** A further SuperNode is not started with one of these ports, because it would clash with S3 or the web console. */
+    readonly takenPorts: readonly number[];
+  };
   /** All disks were restored from a snapshot. */
   readonly restored: boolean;
   /** Passed on to every DataNode. */
   readonly nodeFlags: readonly string[];
-  /** Passed on to the SuperNode. */
+  /** Passed on to every SuperNode. */
   readonly superFlags: readonly string[];
   /** Copies the S3 keys and users of an open cluster. The cluster is mixed and on loopback, so `anonymous` can read the keys. */
   readonly carryOver: (admin: Client, anonymous: Client) => Promise<void>;

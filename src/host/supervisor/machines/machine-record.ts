@@ -34,6 +34,10 @@ const StoredRecord = v.object({
   disks: v.optional(v.record(v.string(), v.string())),
   /** The listed directory that holds this machine's SuperNode. */
   superNodeIn: v.optional(v.string()),
+  /** On how many of its disks a single machine runs a SuperNode, at most. Undefined means one. */
+  superNodes: v.optional(Count),
+  /** The ID of the DataNode's disk on which each further SuperNode is, by the offset of its port. */
+  furtherOn: v.optional(v.record(v.string(), v.string())),
   /** The default number of copies that the cluster has reached. A list that allows more makes the cluster grow. */
   copies: Count,
   /** True until all machines of a new cluster have joined. */

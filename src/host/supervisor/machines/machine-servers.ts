@@ -1,6 +1,7 @@
 /**
- * Keeps the servers of one machine running: a DataNode for each directory, and at most one SuperNode. Members start without
- * asking anybody. An empty directory starts only when the cluster's map shows that it takes no member's place.
+ * Keeps the servers of one machine running: a DataNode for each directory, and its SuperNodes. Members start without asking
+ * anybody. An empty directory starts only when the cluster's map shows that it takes no member's place. "The SuperNode" is the one
+ * at --port; only a single machine has further ones (further-supernodes.ts).
  */
 
 import { createHash } from "node:crypto";
@@ -8,7 +9,7 @@ import type { Client } from "../../../client/client.ts";
 import { ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
-import { formatAddress, isLoopback } from "../../../core/base/units.ts";
+import { formatAddress, isLoopback, parseAddress } from "../../../core/base/units.ts";
 import { type DiskProblem, formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
@@ -17,9 +18,11 @@ import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
 import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import type { WaitingLog } from "../waiting-log.ts";
-import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
 import { vouchFor } from "./founding.ts";
+import { hasFurtherMember } from "./further-plan.ts";
+import { FurtherSuperNodes } from "./further-supernodes.ts";
 import { KeptServer } from "./kept-server.ts";
 import { isLeaving, isRemovedSuperNode } from "./leaving-plan.ts";
 import { addJoinAccount, parseToken } from "./machine-accounts.ts";
@@ -34,6 +37,7 @@ import { findSetAside, moveSuperNode, setAside } from "./supernode-directory.ts"
 const MOVE_RETRY_MS = 600_000;
 
 export class MachineServers {
+  readonly further: FurtherSuperNodes;
   readonly #options: MachineOptions;
   readonly #state: MachineState;
   readonly #log: WaitingLog;
@@ -51,6 +55,8 @@ export class MachineServers {
     this.#state = state;
     this.#log = log;
     this.#onceArgs = options.restored ? ["--restored"] : [];
+    const serverOf = (directory: ServerDirectory): KeptServer => this.#serverOf(directory);
+    this.further = new FurtherSuperNodes({ options, state, log, serverOf, start: (...args) => this.#startSuperNode(...args) });
   }
 
   /** The ready lines of the servers that serve now. */
@@ -62,11 +68,20 @@ export class MachineServers {
     return [...this.#servers.values()].some(({ isRunning, serving }) => isRunning && serving === undefined);
   }
 
+  /** Whether a SuperNode of this machine is moving, starting, joining or leaving. */
+  get isChangingSuperNodes(): boolean {
+    const servers = this.#state.directories.map(({ superNode }) => this.#serverOf(superNode));
+    return (
+      this.#moving !== undefined || this.further.isChanging || servers.some(({ isRunning, serving }) => isRunning && !serving)
+    );
+  }
+
   /** Whether some server cannot start without `admitNewcomers`. */
   get hasNewcomers(): boolean {
     const { list, own } = this.#options;
     const mayRunSuperNode = this.#state.record.superNodeIn !== undefined || superNodeMachines(list).includes(own);
     const usable = this.#usable();
+    if (this.further.isChanging || this.further.current.some((one) => !this.#serverOf(one).serving)) return true;
     if (mayRunSuperNode && usable.every(({ superNode }) => !this.#serverOf(superNode).serving)) return true;
     return usable.some(({ dataNodes }) => dataNodes.some((directory) => this.#serverOf(directory).serving === undefined));
   }
@@ -82,8 +97,9 @@ export class MachineServers {
     const superNode = this.#superNodeAmong(usable);
     if (superNode !== undefined && this.#moving === undefined && this.#isDue(superNode))
       void this.#startSuperNode(superNode, ["--existing"]);
-    // A restore is refused while a DataNode serves, so they wait for the outcome of the first attempt.
+    // A restore is refused while another server serves, so they wait for the outcome of the first attempt.
     if (superNode !== undefined && this.#onceArgs.length > 0 && this.#serverOf(superNode).failure === undefined) return;
+    this.further.startMembers();
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
       if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
   }
@@ -105,6 +121,7 @@ export class MachineServers {
     );
     await this.#dropRemovedSuperNode(map);
     await this.#admitSuperNode(map, mayAddSuperNode);
+    if (this.#moving === undefined) await this.further.tend(client, map);
     if (performance.now() < this.#moveDueMs || this.#moving !== undefined) return;
     void this.releaseDisks(map).catch((error: unknown) => {
       this.#moveDueMs = performance.now() + MOVE_RETRY_MS;
@@ -118,7 +135,7 @@ export class MachineServers {
     const current = this.#superNodeAmong(this.#usable());
     const from = this.#usable().find(({ superNode }) => superNode === current);
     if (from === undefined || !isLeaving(map, from)) return;
-    const [to] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    const [to] = this.#possibleHomes(map);
     if (to === undefined) throw new QdfsError("WRONG_STATE", "this machine has no other disk for it");
     await this.#whileStopped(async () => {
       await moveSuperNode(from.superNode, to.superNode);
@@ -127,14 +144,24 @@ export class MachineServers {
     });
   }
 
-  /** Ends the SuperNode, which `startMembers` then starts again. */
-  async endSuperNode(): Promise<void> {
+  /** The disks to which the SuperNode can go. Those without a further SuperNode come first. */
+  #possibleHomes(map: ClusterMap): readonly Directory[] {
+    const staying = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    return staying.toSorted((a, b) => Number(hasFurtherMember(map, a)) - Number(hasFurtherMember(map, b)));
+  }
+
+  /** Ends all SuperNodes, which `startMembers` then starts again. */
+  async endSuperNodes(): Promise<void> {
+    await Promise.all([this.#endSuperNode(), ...this.further.current.map((one) => this.#serverOf(one).end())]);
+  }
+
+  async #endSuperNode(): Promise<void> {
     await Promise.all(this.#state.directories.map(({ superNode }) => this.#serverOf(superNode).end()));
   }
 
   async #whileStopped(move: () => Promise<void>): Promise<void> {
     if (this.#moving !== undefined) throw new QdfsError("WRONG_STATE", "the directory of the SuperNode is being moved");
-    this.#moving = this.endSuperNode()
+    this.#moving = this.#endSuperNode()
       .then(move)
       .finally(() => this.#state.refresh());
     await this.#moving.finally(() => {
@@ -164,14 +191,27 @@ export class MachineServers {
   }
 
   /**
-   * Restarts the SuperNode. The arguments apply to this one attempt, so that a refused start is never repeated later, unasked.
+   * Restarts the SuperNodes that serve, or else the first. The arguments apply to this one attempt, so that a refused start is
+   * never repeated later, unasked.
    * @throws QdfsError WRONG_STATE, or why it did not start
    */
-  async restartSuperNode(onceArgs: readonly string[]): Promise<void> {
-    const directory = this.#superNodeAmong(this.#usable());
-    if (directory === undefined) throw new QdfsError("WRONG_STATE", "this machine has no SuperNode");
-    await this.#serverOf(directory).end();
-    await this.#requireStart(directory, ["--existing", ...onceArgs]);
+  async restartSuperNodes(onceArgs: readonly string[]): Promise<void> {
+    const all = [this.#superNodeAmong(this.#usable()) ?? [], this.further.current].flat();
+    if (all.length === 0) throw new QdfsError("WRONG_STATE", "this machine has no SuperNode");
+    const serving = all.filter((one) => this.#serverOf(one).serving);
+    if (serving.length > 1 && onceArgs.length > 0)
+      throw new QdfsError("WRONG_STATE", "several SuperNodes run on this machine, so none of them can continue alone");
+    for (const directory of serving.length > 0 ? serving : all.slice(0, 1)) {
+      await this.#serverOf(directory).end();
+      await this.#requireStart(directory, ["--existing", ...onceArgs]);
+    }
+  }
+
+  /** Lets the surviving SuperNode continue without the others (P32). @throws QdfsError as restartSuperNodes */
+  async continueAlone({ lost = [], replaced = [] }: Extract<RepairRequest, { step: "continue-alone" }>): Promise<void> {
+    for (const address of lost)
+      this.#replacedHome(replaced, `the SuperNode at ${address}`, parseAddress(address).port - this.#options.port);
+    await this.restartSuperNodes(["--without-others"]);
   }
 
   /** Rebuilds a SuperNode from the DataNodes, after all were lost. @throws QdfsError WRONG_STATE, or why it did not start */
@@ -180,32 +220,34 @@ export class MachineServers {
     replaced,
     lostNodes = [],
   }: Extract<RepairRequest, { step: "rebuild-supernode" }>): Promise<void> {
-    const home = replaced === undefined ? this.#servingDisks()[0] : this.#replacedHome(replaced);
+    const home = replaced === undefined ? this.#servingDisks()[0] : this.#replacedHome(replaced, "the only SuperNode", 0);
     if (home === undefined)
       throw new QdfsError("WRONG_STATE", "no DataNode runs on this machine. Run the command on another one");
     const given = this.#options.secret() ?? this.#state.record.secret;
     if (given === undefined) throw new QdfsError("WRONG_STATE", "a new SuperNode needs the cluster secret on this machine");
     for (const { superNode } of this.#usable()) if (isMember(superNode)) await this.#setAside(superNode);
-    await this.endSuperNode();
+    await this.endSuperNodes();
     this.#state.update({ superNodeIn: home.path });
     const wayIn = ["--recover-from", from.join(","), ...lostNodes.map((number) => `--lost-node=${nodeName(number)}`)];
     await this.#requireStart({ ...home.superNode, identity: undefined }, wayIn, { [SECRET_ENV]: given });
   }
 
   /**
-   * The former directory of the only SuperNode. That may only be unmounted, so the operator must have given up the DataNode of
+   * The former directory of a silent SuperNode. That may only be unmounted, so the operator must have given up the DataNode of
    * the same disk: its address must be in `replaced`.
    * @throws QdfsError WRONG_STATE
    */
-  #replacedHome(replaced: readonly string[]): Directory {
-    const { own, port } = this.#options;
-    const { record } = this.#state;
-    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `the only SuperNode does not answer, and ${why}`);
-    const home = this.#usable().find(({ path }) => path === record.superNodeIn);
-    if (home === undefined)
-      throw refusal(`${record.superNodeIn ?? "its directory"} is not usable. Mount an empty, writable disk there`);
-    if (isMember(home.superNode)) throw refusal(`${home.path} still holds its data. See the log of the server`);
-    const addresses = home.dataNodes.map(({ place }) => dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+  #replacedHome(replaced: readonly string[], name: string, portOffset: number): Directory {
+    const { record, directories } = this.#state;
+    const disk = record.furtherOn?.[portOffset];
+    const hadDisk = ({ dataNodes }: Directory): boolean => dataNodes.some(({ place }) => disk && record.disks?.[place] === disk);
+    const former = portOffset === 0 ? record.superNodeIn : directories.find(hadDisk)?.path;
+    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `${name} does not answer, and ${why}`);
+    const home = this.#usable().find(({ path }) => path === former);
+    if (home === undefined) throw refusal(`${former ?? "its directory"} is not usable. Mount an empty, writable disk there`);
+    if ([home.superNode, ...home.further].some(isMember))
+      throw refusal(`${home.path} still holds its data. See the log of the server`);
+    const addresses = home.dataNodes.map((one) => this.#addressOf(one));
     if (!addresses.some((address) => replaced.includes(address)))
       throw refusal(`it was in ${home.path}. Replace that disk first`);
     return home;
@@ -234,9 +276,9 @@ export class MachineServers {
   /** Stops the servers whose disks are gone, and logs why directories are not used. */
   #watchDisks(): void {
     for (const directory of this.#state.directories) {
-      const { path, failure, fault, dataNodes, superNode } = directory;
+      const { path, failure, fault, dataNodes, superNode, further } = directory;
       const isKnown = failure === undefined || fault === "unmounted" || fault === "foreign";
-      if (isKnown) for (const one of [superNode, ...dataNodes]) this.#serverOf(one).seeDisk(one.identity?.diskId);
+      if (isKnown) for (const one of [superNode, ...further, ...dataNodes]) this.#serverOf(one).seeDisk(one.identity?.diskId);
       const problem = this.#problemOf(directory);
       // Servers that end, and empty directories, have messages of their own.
       this.#log.note(path, problem && (failure || problem.fault === "hung") ? formatDiskProblem(problem) : undefined);
@@ -247,14 +289,11 @@ export class MachineServers {
     return this.#state.directories.flatMap((directory) => this.#problemOf(directory) ?? []);
   }
 
-  #problemOf({ path, failure, fault = "failed", dataNodes, superNode }: Directory): DiskProblem | undefined {
-    const { own, port } = this.#options;
-    const addresses = dataNodes.map(({ place }) =>
-      dataNodeAddress({ name: own.name, port }, this.#state.record.slots[place] ?? 0),
-    );
-    const disk = { machine: own.name, directory: path, addresses };
+  #problemOf({ path, failure, fault = "failed", dataNodes, superNode, further }: Directory): DiskProblem | undefined {
+    const addresses = dataNodes.map((one) => this.#addressOf(one));
+    const disk = { machine: this.#options.own.name, directory: path, addresses };
     if (failure !== undefined) return { ...disk, fault, error: failure.message };
-    const servers = [...dataNodes, ...[superNode].filter(isMember)].map((one) => this.#serverOf(one));
+    const servers = [...dataNodes, ...[superNode, ...further].filter(isMember)].map((one) => this.#serverOf(one));
     if (servers.some(({ isBlocked }) => isBlocked))
       return { ...disk, fault: "hung", error: "a call on its disk does not return" };
     const ended = servers.find((server) => server.failure?.code === "DATA_DIR_UNUSABLE")?.failure;
@@ -305,10 +344,13 @@ export class MachineServers {
     const { own, port } = this.#options;
     const { directories, record } = this.#state;
     const usual = directories.find(({ path }) => path === record.superNodeIn) ?? directories[0];
-    const [home] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    const [home] = this.#possibleHomes(map);
+    // It takes the disk of a further SuperNode only if that helps: no other disk can come, or it replaces a lost member.
+    const mayCome = this.further.wanted > 1 && directories.some((one) => !isLeaving(map, one) && !hasFurtherMember(map, one));
+    if (home && hasFurtherMember(map, home) && mayCome && !map.supernodes.includes(formatAddress(own.name, port)))
+      return undefined;
     if (usual === undefined || home === usual || isLeaving(map, usual)) return home;
-    const isInMap = ({ place }: ServerDirectory): boolean =>
-      map.nodes.some(({ grpc }) => grpc === dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+    const isInMap = (one: ServerDirectory): boolean => map.nodes.some(({ grpc }) => grpc === this.#addressOf(one));
     const mayReturn = map.supernodes.includes(formatAddress(own.name, port)) && usual.dataNodes.some(isInMap);
     const isStarting = record.superNodeIn === undefined && usual.dataNodes.some((one) => this.#serverOf(one).isRunning);
     return mayReturn || isStarting ? undefined : home;
@@ -320,9 +362,10 @@ export class MachineServers {
     if (this.#moving !== undefined || directories.some(({ superNode }) => this.#serverOf(superNode).isRunning)) return;
     const home = this.#newHome(map);
     if (home === undefined || this.#superNodeAmong(this.#usable()) !== undefined || !this.#isDue(home.superNode)) return;
-    if (!needsSuperNode(map, list, { name: own.name, port })) return;
+    const further = this.further.current.find((one) => this.#serverOf(one).serving);
+    if (further === undefined && !needsSuperNode(map, list, { name: own.name, port })) return;
     const given = secret() ?? record.secret;
-    const former = given === undefined ? await findSetAside(home) : undefined;
+    const former = given === undefined ? (further?.path ?? (await findSetAside(home))) : undefined;
     const lacking = "this machine should run a SuperNode, which needs the cluster secret to join: give --cluster-secret-file";
     this.#log.note("secret", (given ?? former) === undefined ? lacking : undefined);
     if ((given ?? former) === undefined || !(await mayAdd())) return;
@@ -348,17 +391,39 @@ export class MachineServers {
   async #startSuperNode(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
     if (this.#isStopped) return;
     const { list, port, quorum, superFlags } = this.#options;
-    const onceArgs = isMember(directory) ? this.#onceArgs : [];
+    const { portOffset = 0 } = directory;
+    const onceArgs = isMember(directory) && portOffset === 0 ? this.#onceArgs : [];
     // A recovery moves partitions, so it must not wait for the cluster to grow.
     const isGrowing =
       this.#state.record.copies < copiesFor(list) && !wayIn.some((arg) => /^--(without-others|lost-node)/.test(arg));
     const growing = isGrowing ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
     const expect = ["--expect", String(countDisks(list))];
     const renames = Object.entries(mergeRenames(list, this.#state.record.renames));
-    const moves = renames.map((hosts) => `--moved=${hosts.map((host) => formatAddress(host, port)).join(",")}`);
+    const moves = [0, ...FURTHER_OFFSETS].flatMap((offset) =>
+      renames.map((hosts) => `--moved=${hosts.map((host) => formatAddress(host, port + offset)).join(",")}`),
+    );
     const args = [...this.#commonArgs(directory), ...wayIn, ...moves, ...expect, ...growing, ...onceArgs, ...superFlags];
-    const ready = await this.#serverOf(directory).start(directory.identity?.diskId, { role: "supernode", port, args, env });
+    const launch = { role: "supernode", port: port + portOffset, args: [...args, ...this.#diskArgs(directory)], env } as const;
+    const ready = await this.#serverOf(directory).start(directory.identity?.diskId, launch);
     if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
+  }
+
+  /** Tells a SuperNode which DataNode shares its disk and, on a single machine, which DataNodes start with it. */
+  #diskArgs({ place, portOffset }: ServerDirectory): readonly string[] {
+    const home = this.#usable().find(({ superNode, further }) => [superNode, ...further].some((one) => one.place === place));
+    const beside = home?.dataNodes.length === 1 ? home.dataNodes : [];
+    const hasWitnesses = portOffset !== undefined || this.#options.list.length === 1;
+    const witnesses = hasWitnesses ? this.#usable().flatMap(({ dataNodes }) => dataNodes.filter(isMember)) : [];
+    return [
+      ...beside.map((one) => `--beside=${this.#addressOf(one)}`),
+      ...witnesses.map((one) => `--witness=${this.#addressOf(one)}`),
+    ];
+  }
+
+  /** HOST:PORT of the DataNode of this directory. */
+  #addressOf({ place }: ServerDirectory): string {
+    const { own, port } = this.#options;
+    return dataNodeAddress({ name: own.name, port }, this.#state.record.slots[place] ?? 0);
   }
 
   #commonArgs({ path }: ServerDirectory): readonly string[] {

@@ -100,13 +100,13 @@ export class Machine {
     await state.refresh();
     switch (request.step) {
       case "continue-alone":
-        return await servers.restartSuperNode(["--without-others"]);
+        return await servers.continueAlone(request);
       case "give-up":
         return noteGivenUp(state, request.diskIds);
       case "await-copies":
         if (request.copies >= Math.min(state.record.copies, copiesFor(this.#options.list))) return;
         state.update({ copies: request.copies });
-        return await servers.restartSuperNode([]); // it now holds back rebalancing until N has risen
+        return await servers.restartSuperNodes([]); // they now hold back rebalancing until N has risen
       case "rebuild-supernode":
         return await servers.rebuildSuperNode(request);
       case "release-disks":
@@ -116,12 +116,12 @@ export class Machine {
     }
   }
 
-  /** The SuperNode learns new addresses only when it starts. */
+  /** A SuperNode learns new addresses only when it starts. */
   async #adoptRenames({ state, servers }: Member, more: readonly Renames[]): Promise<void> {
     const renames = mergeRenames(this.#options.list, state.record.renames, ...more);
     if (isDeepStrictEqual(renames, state.record.renames ?? {})) return;
     state.update({ renames });
-    await servers.endSuperNode();
+    await servers.endSuperNodes();
   }
 
   /** The machines that were silent at the start may answer at any time. @throws QdfsError as refuseIfGivenUp and checkRivals */

@@ -59,7 +59,7 @@ export function holdingsOf({ name, secret, directories, storedMap }: OwnFacts): 
 }
 
 /** A record on an empty directory may be on the mount point of a disk, so those beside data come first. */
-function newestRecord(directories: readonly Directory[]): MachineRecord | undefined {
+export function newestRecord(directories: readonly Directory[]): MachineRecord | undefined {
   const rank = (directory: Directory): number => Number(hasData(directory));
   const recorded = directories.filter(({ record }) => record !== undefined);
   return recorded.sort((a, b) => rank(b) - rank(a) || (b.record?.revision ?? 0) - (a.record?.revision ?? 0))[0]?.record;
@@ -74,7 +74,8 @@ function isOnLoopback({ supernodes, nodes }: ClusterMap): boolean {
 /** A cluster can get new addresses and keys only if all its servers are in the listed directories. */
 function requireWhole(map: ClusterMap, directories: readonly Directory[]): void {
   const refuse = (why: string, hint: string) => new QdfsError("BAD_USAGE", `${why}. Nothing was changed`, { hint });
-  if (hasSeveral(map))
+  // The founding removes the further SuperNodes that the machine has started itself.
+  if (hasSeveral(map) && newestRecord(directories)?.superNodes === undefined)
     throw refuse(
       "this cluster has several SuperNodes on one machine, which cannot move to other addresses",
       "start it as before, and remove all but the first, as in: qdfs remove sn-2",

@@ -10,8 +10,8 @@ export const GIVEN_UP_MAX = 1_000;
 const Texts = v.pipe(v.array(v.pipe(v.string(), v.maxLength(300))), v.maxLength(GIVEN_UP_MAX));
 
 export const RepairRequest = v.variant("step", [
-  /** Restarts the SuperNode once with --without-others (P32). */
-  v.object({ step: v.literal("continue-alone") }),
+  /** Restarts the SuperNode once with --without-others (P32). The SuperNodes at `lost` must have been on disks in `replaced`. */
+  v.object({ step: v.literal("continue-alone"), lost: v.optional(Texts), replaced: v.optional(Texts) }),
   /** Records the disks of the lost machines (given-up.ts). */
   v.object({ step: v.literal("give-up"), diskIds: Texts }),
   /** Records that N was lowered, so that it rises again once all listed disks have joined. */
@@ -26,7 +26,7 @@ export const RepairRequest = v.variant("step", [
     replaced: v.optional(Texts),
     lostNodes: v.optional(v.array(v.pipe(v.number(), v.integer(), v.minValue(1)))),
   }),
-  /** Moves the SuperNode to another disk, if the DataNode of its own was drained or removed. */
+  /** Moves each SuperNode to another disk, if the DataNode of its own was drained or removed. */
   v.object({ step: v.literal("release-disks") }),
   /** Confirms the new names of the machines that wait for that (renames.ts). */
   v.object({ step: v.literal("renumber"), renames: v.record(v.string(), v.string()) }),
