@@ -39,7 +39,7 @@ import { isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
-import { MIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { MIB } from "../../core/limits.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { ownedIn, versionsOf } from "../../core/register/holdings.ts";
 import type { Head } from "../../core/wire/messages.ts";
@@ -50,7 +50,6 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import type { Peers } from "../membership/peers.ts";
-import { chunkPages } from "../replica/store-pages.ts";
 import { type Collector, OrphanWatch, type OrphanWatchParts } from "./orphan-watch.ts";
 import { groupByOwner, HEAD_READS_AT_ONCE, type OwnedRows, rowsOfUploads, uploadOf } from "./owned-rows.ts";
 import { RecentPuts } from "./recent-puts.ts";
@@ -133,32 +132,6 @@ export class ChunkCollector implements Collector {
     return groupByOwner(
       rowsOfUploads(this.#parts, this.worker.slice, uploads, (row) => isWanted(row.owner) && this.#isOurs(row)),
     );
-  }
-
-  /** The rows here of one upload, or of all if it is "", whose owner is wanted. An upload with many rows has several groups. */
-  async *groups(upload: string, isWanted: (owner: Path) => boolean): AsyncGenerator<Group, undefined> {
-    const isGrouped = (row: ChunkRow): boolean => isWanted(row.owner) && this.#isOurs(row);
-    for await (const groups of this.#groupsByUpload(upload, isGrouped)) yield* groups;
-  }
-
-  /** Yields the groups of one upload at a time. In the index, its rows are adjacent, with their owners interleaved. */
-  async *#groupsByUpload(prefix: string, isWanted: (row: ChunkRow) => boolean): AsyncGenerator<readonly Group[], undefined> {
-    const pageRows = prefix === "" ? SCAN_PAGE_MAX : UPLOAD_PAGE_ROWS;
-    const groups = new Map<string, Group>();
-    let [upload, size] = ["", 0];
-    for await (const rows of chunkPages(this.#parts, { prefix, pageRows, isStopped: () => this.worker.isStopped })) {
-      for (const row of rows) {
-        if (!isWanted(row)) continue;
-        if (uploadOf(row) !== upload || size >= GROUPED_ROWS_MAX) {
-          yield [...groups.values()];
-          groups.clear();
-          [upload, size] = [uploadOf(row), 0];
-        }
-        size += 1;
-        addTo(groups, row);
-      }
-    }
-    yield [...groups.values()];
   }
 
   /** Whether this node is a replica of the chunk. Data of other nodes is dropped elsewhere (unowned-data-sweep.ts). */
@@ -270,16 +243,8 @@ async function* rowsIn(pages: AsyncIterable<readonly OwnedRows[]>): AsyncGenerat
   for await (const page of pages) yield page.flatMap(({ rows }) => rows);
 }
 
-/** Rows of one upload that are looked at together. A chunk can have many owners. */
-const GROUPED_ROWS_MAX = 100_000;
-/** The page size for reading the index rows of one upload. It is small, because most uploads have few chunks. */
-const UPLOAD_PAGE_ROWS = 32;
-
-export function addTo(groups: Map<string, Group>, row: ChunkRow): void {
-  const key = keyOf(row);
-  const group = groups.get(key);
-  if (group === undefined) groups.set(key, { key, owner: row.owner, rows: [row] });
-  else group.rows.push(row);
+export function groupsOf({ owner, rows }: OwnedRows): Group[] {
+  return [...Map.groupBy(rows, keyOf)].map(([key, some]) => ({ key, owner, rows: some }));
 }
 
 export function bytesIn(rows: readonly ChunkRow[]): number {

@@ -16,9 +16,10 @@ import { partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import { addTo, bytesIn, type Group } from "./chunk-collector.ts";
+import { bytesIn, type Group, groupsOf } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import { FILES_AT_ONCE, ownerBytesOf } from "./file-window.ts";
+import type { OwnedRows } from "./owned-rows.ts";
 import type { PurgeParts } from "./purge.ts";
 import type { RecentPut } from "./recent-puts.ts";
 
@@ -63,13 +64,13 @@ export class DroppedChunks {
   /** Goes through the chunk index once. What fails is left for the next scan. */
   async scan(worker: Worker, disk: { readonly isFull: boolean }): Promise<void> {
     const { orphans } = this.#parts;
-    const examine = async (suspect: Group): Promise<void> => {
+    const examine = async (suspect: OwnedRows): Promise<void> => {
       const { head, rows } = await orphans.unnamedIn(suspect);
       await this.examine({ ...suspect, rows }, head);
     };
     this.beginScan(disk);
     await inParallel(
-      orphans.groups("", () => true),
+      orphans.suspects(() => true),
       FILES_AT_ONCE,
       (suspect) => ownerBytesOf(this.#parts, suspect),
       (suspect) => examine(suspect).catch((error) => worker.recordOrThrow(error)),
@@ -102,11 +103,9 @@ export class DroppedChunks {
   }
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
-  async examine(unnamed: Group, head: Head): Promise<void> {
-    const uploads = new Map<string, Group>();
-    for (const row of unnamed.rows) addTo(uploads, row);
+  async examine(unnamed: OwnedRows, head: Head): Promise<void> {
     const due: Group[] = [];
-    for (const group of uploads.values()) if (await this.#slice.run(() => this.#isDue(group, head))) due.push(group);
+    for (const group of groupsOf(unnamed)) if (await this.#slice.run(() => this.#isDue(group, head))) due.push(group);
     if (due.length > 0) await this.#parts.orphans.collect({ ...unnamed, rows: due.flatMap(({ rows }) => rows) });
   }
 

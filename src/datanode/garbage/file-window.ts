@@ -8,7 +8,8 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { BATCH } from "../../core/workers/batches.ts";
-import type { ChunkCollectorParts, Group } from "./chunk-collector.ts";
+import type { ChunkCollectorParts } from "./chunk-collector.ts";
+import type { OwnedRows } from "./owned-rows.ts";
 
 /** The weight of a file is the size of its head. */
 export const FILES_AT_ONCE: Bounds = { count: BATCH.itemsMax, weight: BATCH.bytesMax };
@@ -26,7 +27,7 @@ export function headBytesOf(store: NodeStore, path: Path): number {
 }
 
 /** The weight of some rows of the chunk index, together with the head of their owner. */
-export function ownerBytesOf({ maps, store }: ChunkCollectorParts, { owner, rows }: Pick<Group, "owner" | "rows">): number {
+export function ownerBytesOf({ maps, store }: ChunkCollectorParts, { owner, rows }: OwnedRows): number {
   const headBytes = maps.numberOf(owner) === undefined ? UNKNOWN_HEAD_BYTES : headBytesOf(store, owner);
   return headBytes + rows.length * ROW_BYTES;
 }

@@ -29,6 +29,7 @@ import { archivedAt, archivedCount, newestArchived } from "../../core/register/a
 import { mustStay } from "../../core/register/history.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
+import { Backlog } from "../../core/workers/backlog.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { bucketOf, type Settings } from "../coordinator/bucket-settings.ts";
@@ -71,12 +72,15 @@ export class LifecycleCollector {
 
   constructor(parts: LifecycleCollectorParts) {
     this.#parts = parts;
+    const rounds = new Backlog(parts.runtime.clock);
     this.worker = parts.workers.add({
       name: "lifecycle",
       unit: "files",
       step: async () => {
-        if (this.#schedule.hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs)) await this.round();
+        if (this.#schedule.hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs))
+          await rounds.measure(() => this.round().then(() => true));
       },
+      overdueMs: () => rounds.overdueMs,
       intervalMs: () => roundIntervalMs(DAY_MS),
       remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
     });

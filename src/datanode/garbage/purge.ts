@@ -25,9 +25,10 @@ import { isOldName, MOVES_MAX, moveOf } from "../../core/wire/rename-record.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
-import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
+import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group, groupsOf } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
-import { FILES_AT_ONCE, headBytesOf, UNKNOWN_HEAD_BYTES } from "./file-window.ts";
+import { FILES_AT_ONCE, headBytesOf, ownerBytesOf } from "./file-window.ts";
+import type { OwnedRows } from "./owned-rows.ts";
 import { purgeCandidates } from "./purge-scan.ts";
 import { ACCEPT_MS, type RecentPut } from "./recent-puts.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
@@ -177,31 +178,39 @@ export class Purge {
   // ----------------------------------------------------------------------------------------------------------- chunks
 
   async chunks(): Promise<void> {
-    const groups = this.#parts.orphans.groups("", (owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
+    const groups = this.#parts.orphans.suspects((owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
     await this.#each(
       groups,
       ({ owner }) => owner,
       (group) => this.#collect(group, { whileProposing: "wait" }),
+      (group) => ownerBytesOf(this.#parts, group),
     );
   }
 
-  async #collect(group: Group, { whileProposing }: { readonly whileProposing: "wait" | "skip" }): Promise<void> {
+  async #collect(group: OwnedRows, { whileProposing }: { readonly whileProposing: "wait" | "skip" }): Promise<void> {
     const { orphans, maps, runtime } = this.#parts;
     const { dryRun } = this.#scope;
+    const { owner } = group;
     const { head, rows } = await orphans.unnamedIn(group);
-    if (isUpload(group.owner) && isLive(head) && !(dryRun && aborts(this.#scope, head)))
+    if (isUpload(owner) && isLive(head) && !(dryRun && aborts(this.#scope, head)))
       this.counts.unfinishedBytes += bytesIn(group.rows);
-    if (rows.length === 0) return;
-    const put = isUpload(group.owner) ? undefined : orphans.recentPuts.of(group.key);
-    if (put && isSpared(put, this.#scope, { nowMs: runtime.clock.wallMs(), abandonedAfterMs: orphanAgeMs(maps.map.policy) })) {
-      this.counts.unfinishedBytes += bytesIn(rows);
-      return;
+    const times = { nowMs: runtime.clock.wallMs(), abandonedAfterMs: orphanAgeMs(maps.map.policy) };
+    const [due, proposed]: [Group[], Group[]] = [[], []];
+    let waitMs = 0;
+    for (const upload of groupsOf({ owner, rows })) {
+      const put = isUpload(owner) ? undefined : orphans.recentPuts.of(upload.key);
+      if (put && isSpared(put, this.#scope, times)) this.counts.unfinishedBytes += bytesIn(upload.rows);
+      else if (put?.stage !== "proposing") due.push(upload);
+      else {
+        proposed.push(upload);
+        waitMs = Math.max(waitMs, ACCEPT_MS + 1 - put.quietMs);
+      }
     }
     if (dryRun) return;
-    if (put?.stage !== "proposing") return await orphans.collect({ ...group, rows });
-    if (whileProposing === "skip") return;
-    await sleep(runtime.timers, ACCEPT_MS + 1 - put.quietMs);
-    await this.#collect(group, { whileProposing: "skip" });
+    await orphans.collect({ owner, rows: due.flatMap((upload) => upload.rows) });
+    if (proposed.length === 0 || whileProposing === "skip") return;
+    await sleep(runtime.timers, waitMs);
+    await this.#collect({ owner, rows: proposed.flatMap((upload) => upload.rows) }, { whileProposing: "skip" });
   }
 
   // ------------------------------------------------------------------------------------------------------- tombstones
@@ -291,7 +300,7 @@ export class Purge {
     items: AsyncIterable<Item>,
     nameOf: (item: Item) => Path,
     work: (item: Item) => Promise<void>,
-    bytesOf: (item: Item) => number = () => UNKNOWN_HEAD_BYTES,
+    bytesOf: (item: Item) => number,
   ): Promise<void> {
     const attempt = async (item: Item): Promise<void> => {
       try {

@@ -5,6 +5,8 @@
 import type { Clock } from "../../core/ports.ts";
 
 const KNOWN_MAX = 32_768;
+/** Finding the first key of a Map walks over its deleted entries, so many are forgotten at once. */
+const FORGOTTEN_AT_ONCE = 1_024;
 /** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
 export const ACCEPT_MS = 3_000;
 
@@ -37,9 +39,8 @@ export class RecentPuts {
     const known = this.#confirmed.delete(key) || event === "confirmed" ? this.#confirmed : this.#unconfirmed;
     this.#unconfirmed.delete(key);
     known.set(key, this.#clock.monotonicMs());
-    if (known.size <= KNOWN_MAX) return;
-    const [quietest = ""] = known.keys();
-    known.delete(quietest);
+    if (known.size <= KNOWN_MAX + FORGOTTEN_AT_ONCE) return;
+    for (const quietest of known.keys().take(FORGOTTEN_AT_ONCE)) known.delete(quietest);
   }
 
   of(key: string): RecentPut | undefined {

@@ -9,6 +9,7 @@ import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../core/wire/messages.ts";
+import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import { type ExemptBuckets, purgeableVersions } from "./exemptions.ts";
 import type { NoTrashCollector } from "./no-trash-collector.ts";
@@ -46,9 +47,11 @@ export class ReclaimService {
   /** When a client last began to download a version by its number, on the wall clock. */
   readonly #reads = new BoundedCache<string, number>(READS_KNOWN_MAX);
   readonly #readTimes: ReadTimes;
+  readonly #slice: TimeSlice;
 
   constructor(parts: ReclaimParts) {
     this.#parts = parts;
+    this.#slice = new TimeSlice(parts.runtime);
     this.#readTimes = new ReadTimes(parts.runtime.clock, parts.maps.map);
   }
 
@@ -85,7 +88,7 @@ export class ReclaimService {
   async answer({ droppedAt, purge, readsOf, replacedAfter, ownersOf = [] }: Reclaim): Promise<Reclaimed> {
     const { maps, store } = this.#parts;
     if (!maps.map.policy.autoPurge) throw new QdfsError("WRONG_STATE", "automatic purging is off");
-    if (droppedAt) return { ...NOTHING, count: this.#releaseDropped(droppedAt) };
+    if (droppedAt) return { ...NOTHING, count: await this.#releaseDropped(droppedAt) };
     if (purge) return await this.#purge(purge);
     if (replacedAfter) return { ...NOTHING, replaced: await this.#parts.trashIndex.page("chunked", replacedAfter) };
     if (readsOf) return this.#readsOf(readsOf);
@@ -106,7 +109,7 @@ export class ReclaimService {
   }
 
   /** Releases the dropped versions that take space on a DataNode. Returns how many of them need not wait for downloads. */
-  #releaseDropped(node: NodeNumber): number {
+  async #releaseDropped(node: NodeNumber): Promise<number> {
     const { maps, release, runtime } = this.#parts;
     // With an erasure code, any DataNode may hold shards.
     const isThere = ({ path, version }: DroppedVersion): boolean =>
@@ -118,8 +121,12 @@ export class ReclaimService {
       for (const { upload } of version.extents) endsMs.set(upload, Math.max(endMs, endsMs.get(upload) ?? 0));
     }
     const nowMs = runtime.clock.monotonicMs();
-    let count = 0;
-    for (const dropped of this.#dropped.values().filter(isThere).take(RELEASED_MAX)) {
+    let [count, released] = [0, 0];
+    for (const dropped of [...this.#dropped]) {
+      if (released >= RELEASED_MAX) break;
+      while (this.#slice.isOver()) await this.#slice.yieldIfDue();
+      if (!this.#dropped.has(dropped) || !isThere(dropped)) continue;
+      released += 1;
       const { path, version } = dropped;
       const leftMs = version.extents.reduce((ms, { upload }) => Math.max(ms, (endsMs.get(upload) ?? 0) - nowMs), 0);
       release.announceAfter(path, [version], leftMs);

@@ -5,6 +5,7 @@
  * It follows the change log, and commits its position with its entries. So it catches up by itself after a crash, a restored
  * disk, or a time with an older release or without automatic purging.
  */
+
 import { Pauses } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -16,13 +17,17 @@ import { isInline } from "../../core/register/head.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Replaced, ReplacedPage } from "../../core/wire/messages.ts";
+import { Backlog } from "../../core/workers/backlog.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 
 /** Where the bytes of a version are. Each kind has a list of its own. */
 export type VersionKind = "chunked" | "inline";
 
-/** The keys of the hints. docs/internals/formats.md describes their values. */
+/**
+ * The keys of the hints. `state` holds the position in the log and `inlineBytes`. `file` is followed by a path, and holds its
+ * FileEntries. The two lists have a key for each `positionOf`, which holds the size of the head.
+ */
 const KEY = { state: "trash state", file: "trash file ", chunked: "trash c ", inline: "trash i " };
 const TIME_DIGITS = 15;
 const PAGE_ENTRIES = 256;
@@ -70,10 +75,12 @@ export class TrashIndex {
     this.#sequence = sequence <= store.sequence ? sequence : 0;
     this.#savedSequence = this.#sequence;
     this.inlineBytes = inlineBytes;
+    const backlog = new Backlog(runtime.clock);
     this.worker = workers.add({
       name: "trash-index",
       unit: "changes",
-      step: () => this.#follow(),
+      step: () => backlog.measure(() => this.#follow()),
+      overdueMs: () => backlog.overdueMs,
       intervalMs: () => FOLLOW_EVERY_MS,
       busyShare: () => (this.#sequence < this.#urgentSequence ? 1 : BUSY_SHARE),
       remaining: () =>
@@ -119,7 +126,8 @@ export class TrashIndex {
     return this.#sequence >= sequence;
   }
 
-  async #follow(): Promise<void> {
+  /** Resolves with false if it has failed. */
+  async #follow(): Promise<boolean> {
     const { maps, runtime, store } = this.#parts;
     const { sequence } = store;
     try {
@@ -135,6 +143,7 @@ export class TrashIndex {
       this.#hasFailed = true;
     }
     this.#progress.end();
+    return !this.#hasFailed || !maps.map.policy.autoPurge;
   }
 
   async #indexPage(): Promise<void> {
