@@ -6,6 +6,7 @@
 
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, retry } from "../../core/base/concurrency/retry.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
@@ -16,7 +17,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluste
 import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
 import { upIn } from "../../core/cluster/map/up-nodes.ts";
 import type { FileObservations, LargeFile, ThinFile } from "../../core/doctor/observations.ts";
-import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import { KIB, MIB, QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
 import { reducedVersionCount } from "../../core/register/history-room.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
@@ -27,8 +28,11 @@ import { isValidStripe } from "../../core/wire/stripe.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
-/** How many files are checked concurrently. */
+/** How many files are checked concurrently. Large files have large heads, so a file counts once more for each WEIGHT_BYTES. */
 const DOCTOR_FILES_IN_FLIGHT = 256;
+const WEIGHT_BYTES = 512 * MIB;
+/** The size of the heads whose chunks are checked concurrently. Each part in a head takes a request to every replica. */
+const HEAD_BYTES_IN_FLIGHT = 256 * KIB;
 /** The maximum number of concurrent requests about the chunks of one file. */
 const CONFIRMS_IN_FLIGHT = 64;
 /** A replica that is behind is checked again after this long, because the write may still have been on its way. */
@@ -52,7 +56,8 @@ export async function fileHealth(
   let [names, checked] = [0, 0];
   let isAll = true;
   const running = new Set<Promise<void>>();
-  for await (const { path } of listing) {
+  const [files, heads] = [new Semaphore(DOCTOR_FILES_IN_FLIGHT), new Semaphore(HEAD_BYTES_IN_FLIGHT)];
+  for await (const { path, sizeBytes } of listing) {
     if (names === filesMax) {
       isAll = false;
       break;
@@ -63,7 +68,8 @@ export async function fileHealth(
     open = open.filter((file) => path.startsWith(file) && !path.startsWith(markerOf(file)));
     if (!isMarker(path)) open = [...open, path];
     while (running.size >= DOCTOR_FILES_IN_FLIGHT) await Promise.race(running);
-    const run: Promise<void> = look(ports, path, live, large)
+    const run: Promise<void> = files
+      .run(() => look(ports, path, live, heads, large), 1 + Math.floor(sizeBytes / WEIGHT_BYTES))
       .then((found) => {
         if (found !== undefined) suspects.push(path);
       })
@@ -75,7 +81,7 @@ export async function fileHealth(
   const thin: ThinFile[] = [];
   const fewShards: Path[] = [];
   for (const path of suspects.sort()) {
-    const again = await look(ports, path, live);
+    const again = await look(ports, path, live, heads);
     if (again === "few shards") fewShards.push(path);
     else if (again !== undefined) thin.push(again);
   }
@@ -95,11 +101,23 @@ async function look(
   ports: ReadPorts,
   path: Path,
   live: ReadonlySet<NodeNumber>,
+  heads: Semaphore,
   large?: LargeFile[],
 ): Promise<ThinFile | "few shards" | undefined> {
-  const { held, n } = await headsOf(ports, path, live);
-  const readable = [...held.values()].filter((one) => currentOf(one) !== undefined);
-  const [highest] = readable.toSorted((a, b) => compareBallots(b.ballot, a.ballot));
+  const answers = await headsOf(ports, path, live);
+  const headBytes = Math.max(0, ...answers.held.values().map(({ head }) => head.length));
+  return await heads.run(() => compareCopies(ports, path, live, answers, large), headBytes);
+}
+
+async function compareCopies(
+  ports: ReadPorts,
+  path: Path,
+  live: ReadonlySet<NodeNumber>,
+  { held, n }: Awaited<ReturnType<typeof headsOf>>,
+  large?: LargeFile[],
+): Promise<ThinFile | "few shards" | undefined> {
+  const newestFirst = [...held.values()].sort((a, b) => compareBallots(b.ballot, a.ballot));
+  const highest = newestFirst.find((one) => currentOf(one) !== undefined);
   const current = highest === undefined ? undefined : currentOf(highest);
   if (highest === undefined || current === undefined) return undefined;
   const oldVersionsMax = reducedVersionCount(current, ports.holder.map.policy.keepVersions);
