@@ -11,6 +11,7 @@ export const ROUTINE_WORKERS: readonly string[] = [
   "chunk-collector",
   "stray-collector",
   "lifecycle",
+  "trash-index",
 ];
 
 /** It takes effect on all servers that this process creates afterwards. */

@@ -113,11 +113,16 @@ const purge: Scenario = {
 
 /** The disk stays low whatever is freed, as if writers took the space at once. So everything that may go is purged in the end. */
 const lowDisk: Scenario = {
-  rows: ["first-space", "auto-purge"],
+  rows: ["trash-index", "first-space", "auto-purge"],
   policy: { autoPurge: true },
   async run(trial) {
     const { client, disk } = await trial.start();
     const { all, current } = trial.census;
+    await trial.measure("trash-index", async () => {
+      trial.workers.turnOn("trash-index");
+      await trial.finish("trash-index");
+      return await trial.reach(trial.shape.keys, "changes read", () => trial.workers.done("trash-index"));
+    });
     await trial.measure("first-space", () => {
       disk.files.freeBytes = () => FREE_BYTES_MIN + Math.floor(disk.store.usage().bytes / 20);
       return trial.reach(1, "chunks freed", () => trial.chunks - chunksOn(disk));

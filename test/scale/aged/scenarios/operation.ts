@@ -42,7 +42,7 @@ export const NEW_CATALOGUE: Scenario = {
 
 const start: Scenario = {
   rows: ["start", "all-workers"],
-  includes: PERIODIC_WORKERS,
+  includes: [...PERIODIC_WORKERS, "file-sample"],
   async run(trial) {
     const { cluster, workers } = trial;
     cluster.copyDisk(1);
