@@ -111,7 +111,7 @@ test.each([
     maps: { self: 3, map: { nodes, partitions: [{ sets: [{ nodes: [1, 2, 3] }] }], policy: { chunkSizeBytes: 4 * MIB } } },
     peers: { inOrder: (all: number[]) => [...all], doubtful: () => false },
     bulk: { getChunk: (disk: string) => use(disk).then(() => bytes.slice()) },
-    repairSpace: { requireAny: mock(), use: (_bytes, _kind, write) => write() },
+    repairSpace: { kindOfCopy: () => "file", requireAny: mock(), use: (_bytes, _kind, write) => write() },
     stripes: { steps: { takeOver: () => "copy" } },
     chunks: { putChunk, stays: mock(), rowOf: mock(), shareOne: mock(), held: () => [], bad: { has: mock(), onNeeded: mock() } },
   });

@@ -141,6 +141,12 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ["a trim deletes the accepted value", "row.sequence !== accepted &&", ""],
     ["a trim deletes the versions that the head keeps", "!keep.includes(row.operationId) &&", ""],
   ]),
+  ...disabledGuards("src/adapters/storage/sqlite/sqlite.ts", "test/adapters/storage/data-dir.test.ts", [
+    ["a log that was deleted after a checkpoint counts as applied", "this.#isMarkDue = true;", "", "deleted log"],
+  ]),
+  ...disabledGuards("src/core/cluster/capacity/trash-first.ts", "test/datanode/repair/trash-first.test.ts", [
+    ["the replacement of an absent disk purges the trash", ": members > needed", ": false", "costs no trash"],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/unused-node.ts", "test/adapters/storage/kept-rows.test.ts", [
     ["a database that has lost its log counts as unused", "if (lostItsLog(file)) return false;", "", "unused"],
     ["an unreadable database counts as unused", "catch { return false;", "catch { return true;", "unused"],
