@@ -68,6 +68,8 @@ export interface NamesOptions {
   readonly limit?: number;
   /** Also list deleted files. */
   readonly deleted?: boolean;
+  /** With `deleted`: the SuperNode may leave out files that were deleted before this time. */
+  readonly deletedSinceMs?: number;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;
   /** Also ask when the entries of the directory and of its subdirectories last changed. */

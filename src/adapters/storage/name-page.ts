@@ -26,6 +26,11 @@ export function nameRange(query: NamesQuery): NameRange {
   return { from: compareUtf8(next, prefix) < 0 ? prefix : next, end: prefixUpperBound(prefix) ?? BEHIND_ALL, behind };
 }
 
+/** Files that were deleted before this time need not be listed. */
+export function deletedSince({ deletedSinceMs }: NamesQuery): number {
+  return deletedSinceMs || Number.MIN_SAFE_INTEGER;
+}
+
 /** The common prefix of a name. Undefined if it has none. */
 function groupOf({ prefix, delimiter }: NamesQuery, name: string): string | undefined {
   const at = delimiter === "" ? -1 : name.indexOf(delimiter, prefix.length);

@@ -2182,6 +2182,11 @@ export interface NamesRequest {
   readonly unchangedSinceMs?: number;
   /** give entries their `soleOperation`. Servers before 0.5.0 ignore this */
   readonly soleOperations?: boolean;
+  /**
+   * With `deleted`: files that were deleted before this time may be left out. A page can then be short although more follow, but
+   * it is never empty in that case. Servers before 0.8.0 ignore this field.
+   */
+  readonly deletedSinceMs?: number;
   /** as in ListRequest */
   readonly known?: string;
 }

@@ -46,7 +46,7 @@ import { clearMark, setMark } from "./deletion-mark.ts";
 import { LeftOutRecord } from "./left-out.ts";
 import { RecentValues } from "./recent.ts";
 import { StoredValue } from "./stored-value.ts";
-import { currentVersion, hasBegun, keptVersions, statusOf, storedId, switched } from "./versions.ts";
+import { currentVersion, hasBegun, keptVersions, statusOf, storedId, switched, withDeleteMarkers } from "./versions.ts";
 import { isViewName, VIEW_NAME_RULE } from "./view-name.ts";
 
 /** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
@@ -473,7 +473,7 @@ export class Buckets {
   async hasVersions(periods: Periods, prefix: string, after = ""): Promise<boolean> {
     for await (const _ of this.#names(prefix, { after, limit: 1 })) return true;
     if (periods.length === 0) return false;
-    for await (const { writtenAtMs } of this.#names(prefix, { after, deleted: true }))
+    for await (const { writtenAtMs } of this.#names(prefix, { after, ...withDeleteMarkers(periods) }))
       if (hasBegun(periods, writtenAtMs)) return true;
     return false;
   }

@@ -4,7 +4,7 @@
  */
 
 import type { Client } from "../../client/client.ts";
-import type { VersionId } from "../../client/objects.ts";
+import type { NamesOptions, VersionId } from "../../client/objects.ts";
 import type { FileVersion, VersionsOptions } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -57,6 +57,11 @@ export function ownId({ version, random }: VersionId): string {
 /** Whether versioning had ever been on by then. Before that, a deletion leaves no delete marker, and hides all versions. */
 export function hasBegun(periods: Periods, atMs: number): boolean {
   return atMs >= (periods[0]?.fromMs ?? Number.POSITIVE_INFINITY);
+}
+
+/** The options for listing delete markers, too. The listing may still have a few files that were deleted before versioning. */
+export function withDeleteMarkers(periods: Periods): Pick<NamesOptions, "deleted" | "deletedSinceMs"> {
+  return { deleted: true, deletedSinceMs: Math.max(0, Math.floor(periods[0]?.fromMs ?? 0)) };
 }
 
 /** How many versions are read at a time. Most objects have few. */

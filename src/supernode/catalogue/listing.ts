@@ -76,7 +76,8 @@ export class Listing {
   }
 
   async names(request: NamesRequest): Promise<NamePage> {
-    const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs } = request;
+    const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs, deletedSinceMs } =
+      request;
     const looksBelow = times || subdirectories || unchangedSinceMs;
     const incomplete = await this.#complete(request.eventual, this.#scope(prefix, looksBelow ? "" : delimiter));
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
@@ -85,7 +86,17 @@ export class Listing {
     const page =
       subdirectories && isMarker(prefix)
         ? this.#subdirectories(prefix, limit)
-        : this.#store.names({ prefix, delimiter, after, deleted, limit, stamps, soleOperations, unchangedSinceMs });
+        : this.#store.names({
+            prefix,
+            delimiter,
+            after,
+            deleted,
+            limit,
+            stamps,
+            soleOperations,
+            unchangedSinceMs,
+            deletedSinceMs,
+          });
     return { ...(times ? this.#withTimes(prefix, page) : page), incomplete };
   }
 

@@ -27,7 +27,7 @@ import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../.
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
 import { firstAfter, type LogDraft, type LoggedFile, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { DirectoryChanges } from "../directory-times.ts";
-import { groupEntry, namePage, nameRange } from "../name-page.ts";
+import { deletedSince, groupEntry, namePage, nameRange } from "../name-page.ts";
 
 export class MemoryMapStore implements MapStore {
   /** The content of the simulated disk. */
@@ -188,7 +188,10 @@ export class MemoryCatalogueStore implements CatalogueStore {
   names(query: NamesQuery): FoundNames {
     const { from, end } = nameRange(query);
     const files = [...this.#files.values()].filter(
-      ({ path, tombstone }) => (query.deleted || !tombstone) && compareUtf8(path, from) >= 0 && compareUtf8(path, end) < 0,
+      ({ path, tombstone, writtenAtMs }) =>
+        (!tombstone || (query.deleted && writtenAtMs >= deletedSince(query))) &&
+        compareUtf8(path, from) >= 0 &&
+        compareUtf8(path, end) < 0,
     );
     const entryOf = (file: CatalogueFile): NameEntry => {
       const soleOperation = query.soleOperations && this.#soleOperations.get(file);

@@ -222,22 +222,28 @@ export function catalogueStatements(database: Database) {
        ORDER BY path LIMIT ?`,
     ),
     names: database.prepare<ListedRow>(
-      `SELECT ${LISTED}, ${SOLE_OPERATION} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
+      `SELECT ${LISTED}, ${SOLE_OPERATION} FROM files WHERE deleted = ? AND path >= ? AND path < ? AND written >= ? ORDER BY path LIMIT ?`,
     ),
     stampedNames: database.prepare<ListedRow>(
       `SELECT ${LISTED}, ${SOLE_OPERATION}, configuration || '.' || counter || '.' || node FROM files
-       WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
+       WHERE deleted = ? AND path >= ? AND path < ? AND written >= ? ORDER BY path LIMIT ?`,
+    ),
+    nthDeleted: database.prepare<[path: string]>(
+      "SELECT path FROM files WHERE deleted = 1 AND path >= ? AND path < ? ORDER BY path LIMIT 1 OFFSET ?",
     ),
     // The first name of each common prefix, and all names without one. Each step skips the other names of a common prefix.
     // `skip`: the length of the listed prefix, in characters. `behind`: see NameRange.
     groupedNames: database.prepare<ListedRow>(`
-      WITH RECURSIVE asked(deleted, first, last, skip, delimiter, behind) AS MATERIALIZED (VALUES (?, ?, ?, ?, ?, ?)),
+      WITH RECURSIVE asked(deleted, first, last, since, skip, delimiter, behind) AS MATERIALIZED (VALUES (?, ?, ?, ?, ?, ?, ?)),
       found(path) AS (
-        SELECT (SELECT path FROM files WHERE deleted = asked.deleted AND path >= first AND path < last ORDER BY path LIMIT 1)
+        SELECT (
+          SELECT path FROM files WHERE deleted = asked.deleted AND path >= first AND path < last AND written >= since
+          ORDER BY path LIMIT 1
+        )
         FROM asked
         UNION ALL
         SELECT (
-          SELECT path FROM files WHERE deleted = asked.deleted AND path < last AND path >= iif(
+          SELECT path FROM files WHERE deleted = asked.deleted AND path < last AND written >= since AND path >= iif(
             instr(substr(found.path, skip + 1), delimiter) = 0,
             found.path || char(1),
             substr(found.path, 1, skip + instr(substr(found.path, skip + 1), delimiter) - 1) || behind

@@ -37,12 +37,13 @@ import {
 } from "../catalogue-log.ts";
 import { DirectoryChanges } from "../directory-times.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { groupEntry, namePage, nameRange } from "../name-page.ts";
+import { groupEntry, namePage } from "../name-page.ts";
 import { openReplaceable } from "../sqlite/replaceable.ts";
 import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./catalogue-count.ts";
 import { listPage } from "./catalogue-list.ts";
+import { readNameRows } from "./catalogue-names.ts";
 import {
   APPENDED_DIRECTORY_INDEX,
   CATALOGUE_ADDITIONS,
@@ -181,16 +182,9 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   #readNames(query: NamesQuery): FoundNames {
-    const { prefix, delimiter, limit } = query;
-    const { from, end, behind } = nameRange(query);
-    const withSole = query.soleOperations ? 1 : 0;
-    const rows = (deleted: 0 | 1): ListedRow[] => {
-      if (delimiter === "")
-        return this.#sql[query.stamps ? "stampedNames" : "names"].rows(withSole, deleted, from, end, limit + 1);
-      return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1, withSole);
-    };
-    const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
-    return namePage(query, found.map(nameEntry), (below) => this.#readNames(below));
+    const { rows, isCut } = this.#database.reading(() => readNameRows(this.#sql, query));
+    const page = namePage(query, rows.map(nameEntry), (below) => this.#readNames(below));
+    return isCut ? { ...page, more: true } : page;
   }
 
   subdirectories(marker: Path, limit: number): readonly NameEntry[] {

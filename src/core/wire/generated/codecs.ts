@@ -4031,7 +4031,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, soleOperations: false, known: "" };
+  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, soleOperations: false, deletedSinceMs: 0, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4046,6 +4046,7 @@ function readNamesRequest(r: StrictReader, outer: number): Message {
       case 96: m.stamps = r.bool(); break;
       case 104: m.unchangedSinceMs = r.int64(); break;
       case 112: m.soleOperations = r.bool(); break;
+      case 120: m.deletedSinceMs = r.int64(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -4065,6 +4066,7 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.stamps != null) w.uint32(96).bool(m.stamps);
   if (m.unchangedSinceMs != null) w.uint32(104).int64(m.unchangedSinceMs);
   if (m.soleOperations != null) w.uint32(112).bool(m.soleOperations);
+  if (m.deletedSinceMs != null) w.uint32(120).int64(m.deletedSinceMs);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {

@@ -88,7 +88,7 @@ async function itemsAfter(call: Call, keyMarker: string, idMarker: string, count
   }
   for (let after: string | undefined = keyMarker; after !== undefined && items.length < count; ) {
     // The first page is enough, unless some of its names have no visible version.
-    const { entries, next } = await pageOf(call, after, after === keyMarker ? count : NAMES_MAX, versioned.length > 0);
+    const { entries, next } = await pageOf(call, after, after === keyMarker ? count : NAMES_MAX, versioned);
     const ahead = Math.min(count, FILES_IN_FLIGHT);
     for (let from = 0; from < entries.length && items.length < count; from += ahead)
       items.push(...(await itemsOf(call, entries.slice(from, from + ahead), versioned, count - items.length)));

@@ -1,8 +1,11 @@
 /** Lists objects. S3 cannot mark a listing as incomplete, so an incomplete one is an error. */
+
 import { isUtf8 } from "node:buffer";
+import type { Periods } from "../../../core/cluster/retention/versioning.ts";
 import type { NameEntry } from "../../../core/wire/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
+import { withDeleteMarkers } from "../../buckets/versions.ts";
 import { viewName } from "../../buckets/view-name.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
@@ -16,7 +19,7 @@ import { type Page, ViewListing } from "./view-listing.ts";
 export const NAMES_MAX = 1_000;
 
 /** The page of entries after `after`, without the bucket's name. @throws S3Error NoSuchBucket, ServiceUnavailable */
-export async function pageOf(call: Call, after: string, limit: number, isOfVersions = false): Promise<Page> {
+export async function pageOf(call: Call, after: string, limit: number, versioned: Periods = []): Promise<Page> {
   const { request, client, buckets } = call;
   const bucket = `/${request.bucket}/`;
   await buckets.require(request.bucket);
@@ -27,7 +30,7 @@ export async function pageOf(call: Call, after: string, limit: number, isOfVersi
   const from = {
     after: `${bucket}${commonPrefixOf(call, after) ?? after}`,
     limit,
-    ...(isOfVersions && { deleted: true, soleOperations: true }),
+    ...(versioned.length > 0 && { ...withDeleteMarkers(versioned), soleOperations: true }),
     ...(delimiter !== "" && { delimiter }),
   };
   const { entries, more, incomplete } = await client.names(`${bucket}${request.query.get("prefix") ?? ""}`, from);
