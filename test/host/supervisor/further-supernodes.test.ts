@@ -1,0 +1,70 @@
+/** How many SuperNodes a single machine runs, and on which disks. e2e/machines/any-disk.test.ts runs them. */
+import { expect, test } from "bun:test";
+import { superNodeCountOf } from "../../../src/cli/machines/supernode-count.ts";
+import { MIB } from "../../../src/core/limits.ts";
+import { NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { planFurther } from "../../../src/host/supervisor/machines/further-plan.ts";
+import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
+
+/** Four disks. `on` has the disk of each further member, by the offset of its port. */
+function plan({ on = { 1: 2, 2: 3 }, away = [], emptied = [], standings = {}, first = 1, wanted = 3, isRecorded = true }) {
+  const identity = (diskId) => ({ diskId, clusterId: "c" });
+  const directories = [1, 2, 3, 4]
+    .filter((disk) => !away.includes(disk))
+    .map((disk) => ({
+      path: `/${disk}`,
+      dataNodes: [{ identity: identity(`d${disk}`) }],
+      further: [1, 2].map((portOffset) => ({
+        portOffset,
+        identity: on[portOffset] === disk && !emptied.includes(disk) ? identity(`s${portOffset}`) : undefined,
+      })),
+    }));
+  const members = [0, ...Object.keys(on).map(Number)].map((at) => ({ number: at + 1, diskId: `s${at}`, address: `h:700${at}` }));
+  const stateOf = (disk) => (away.includes(disk) ? NodeState.DOWN : NodeState.UP);
+  const nodes = [1, 2, 3, 4].map((disk) => ({ diskId: `d${disk}`, standing: standings[disk], state: stateOf(disk) }));
+  const furtherOn = Object.fromEntries(Object.entries(isRecorded ? on : {}).map(([at, disk]) => [at, `d${disk}`]));
+  const steps = planFurther({
+    map: { members, nodes, supernodes: members.map(({ address }) => address) },
+    machine: { name: "h", port: 7000 },
+    wanted,
+    record: { superNodeIn: `/${first}`, furtherOn },
+    directories,
+    serving: directories,
+    isFirstServing: !away.includes(first),
+  });
+  return steps.map((one) => (one.step === "join" ? `700${one.portOffset} joins on ${one.home.path}` : `sn-${one.number} leaves`));
+}
+
+test.each([
+  ["all are in place", {}, []],
+  ["one is missing", { on: { 1: 2 } }, ["7002 joins on /3"]],
+  ["an existing store has not asked for any", { on: {}, wanted: 1 }, []],
+  ["a disk is away", { away: [2] }, []],
+  ["other disks have taken over the share of a disk", { away: [2], standings: { 2: Standing.REPLACED } }, []],
+  ["a disk was declared dead", { away: [2], standings: { 2: Standing.DEAD } }, ["sn-2 leaves"]],
+  ["a disk is being drained", { standings: { 3: Standing.DRAINING } }, ["sn-3 leaves"]],
+  ["one has left a drained disk", { on: { 1: 2 }, standings: { 3: Standing.DRAINING } }, ["7002 joins on /4"]],
+  ["the directory of one was emptied", { emptied: [3] }, ["7002 joins on /3"]],
+  ["the first has moved to the disk of another", { first: 2 }, ["sn-2 leaves"]],
+  ["only one is wanted", { wanted: 1 }, ["sn-2 leaves", "sn-3 leaves"]],
+  ["only one is wanted, but the first is away", { wanted: 1, away: [1] }, []],
+  ["they were started by hand", { wanted: 1, emptied: [2, 3], isRecorded: false }, []],
+])("the plan for the further SuperNodes when %s", (_, world, steps) => {
+  expect(plan(world)).toEqual(steps);
+});
+
+const stored = (record) => [{ record, superNode: { identity: { clusterId: "c" } }, dataNodes: [] }];
+
+test.each([
+  ["a new store", {}, 3],
+  ["a new store on two disks", { list: parseMachineList(["/d{1...2}"]) }, 2],
+  ["a new store with one copy", { quorum: "majority,n=1" }, 1],
+  ["a new store with little memory", { budgetBytes: 440 * MIB }, 1],
+  ["an existing store", { directories: stored({}) }, 1],
+  ["an existing store that asks for more", { directories: stored({}), typed: "3" }, 3],
+  ["a store that has asked before", { directories: stored({ superNodes: 3 }) }, 3],
+  ["one of several machines", { list: parseMachineList(["http://n{1...3}/d{1...4}"]) }, 1],
+])("the number of SuperNodes of %s", (_, facts, running) => {
+  const usual = { list: parseMachineList(["/d{1...4}"]), quorum: "majority", directories: [], budgetBytes: 1024 * MIB };
+  expect(superNodeCountOf({ ...usual, others: { gateway: 1, datanode: 4 }, ...facts }).running).toBe(running);
+});
