@@ -244,6 +244,8 @@ export interface NodeStore {
    * committed accepted ballot. The mark is visible at once and written with a later commit. A crash may lose it.
    */
   choose(path: Path, ballot: Ballot): boolean;
+  /** The sequence numbers of the accepted values that lack this mark. They are few, and are known without a read of the disk. */
+  unmarkedSequences(): readonly number[];
   /** The sequence number of the last committed accept. Sequence numbers never repeat. */
   readonly sequence: number;
   /**

@@ -18,6 +18,7 @@ import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
 import type { RepairSpace } from "./health/repair-space.ts";
 import { SpaceForecast } from "./health/space-forecast.ts";
+import { LostMarks, type LostMarksParts } from "./lost-marks.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -32,7 +33,7 @@ const CATCH_UP_BUSY_EVERY_MS = 300_000;
 /** How often a DataNode does its housekeeping: free space, checkpoints, peers that returned. */
 export const HOUSEKEEPING_MS = 500;
 
-export interface HousekeepingParts {
+export interface HousekeepingParts extends LostMarksParts {
   readonly repairSpace: RepairSpace;
   readonly runtime: Runtime;
   readonly store: NodeStore;
@@ -58,6 +59,7 @@ export class Housekeeping {
   readonly #peerStates = new Map<NodeNumber, SessionState>();
   readonly #worker: Worker;
   readonly #forecast: SpaceForecast;
+  readonly #lostMarks: LostMarks;
   #isStoringHeard = false;
   #lastMs = 0;
   #lastCatchUpMs = 0;
@@ -73,6 +75,7 @@ export class Housekeeping {
       step: () => this.#round(),
       intervalMs: () => HOUSEKEEPING_MS,
     });
+    this.#lostMarks = new LostMarks(parts);
     this.#forecast = new SpaceForecast(parts);
     this.#freeBytes = parts.files.freeBytes();
     this.fileSystem = parts.files.fileSystem?.();
@@ -133,6 +136,7 @@ export class Housekeeping {
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
     this.#parts.stripes.tick();
+    this.#lostMarks.tick(nowMs);
     this.#parts.garbage.autoPurge.tick({ isFull: this.#freeBytes < FREE_BYTES_MIN || this.#parts.alarms.lacksInodes });
     this.#parts.garbage.reclaims.tick();
     this.#worker.advance();

@@ -97,6 +97,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
       proc.use();
       return proc.over ? never() : store.commit(writes).finally(() => proc.awake());
     },
+    unmarkedSequences: () => store.unmarkedSequences(),
     choose: (path, ballot) => !proc.over && store.choose(path, ballot),
     get sequence() {
       return store.sequence;

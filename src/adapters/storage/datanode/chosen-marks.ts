@@ -47,6 +47,10 @@ export class ChosenMarks {
     if (this.#open.delete(sequence)) this.#unsaved += 1;
   }
 
+  get open(): readonly number[] {
+    return [...this.#open];
+  }
+
   get unsaved(): boolean {
     return this.#unsaved > 0;
   }

@@ -359,6 +359,10 @@ export class SqliteNodeStore implements NodeStore {
     }
   }
 
+  unmarkedSequences(): readonly number[] {
+    return this.#marks.open;
+  }
+
   choose(path: Path, ballot: Ballot): boolean {
     const accepted = this.#newest(path);
     if (accepted === undefined || !sameBallot(accepted.ballot, ballot)) return false;

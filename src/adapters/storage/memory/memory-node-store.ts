@@ -200,6 +200,10 @@ export class MemoryNodeStore implements NodeStore {
     return this.rows.find(path, operationId)?.content ?? undefined;
   }
 
+  unmarkedSequences(): readonly number[] {
+    return this.rows.unmarkedSequences();
+  }
+
   choose(path: Path, ballot: Ballot): boolean {
     const row = this.register(path);
     if (row === undefined || !sameBallot(row.ballot, ballot)) return false;

@@ -130,6 +130,12 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
     row.chosen = true;
   }
 
+  unmarkedSequences(): readonly number[] {
+    return [...this.#files.now.values()]
+      .flatMap((rows) => rows.slice(-1))
+      .flatMap(({ chosen, sequence }) => (chosen ? [] : sequence));
+  }
+
   saveMarks(): void {
     this.#unsavedMarks = [];
   }
