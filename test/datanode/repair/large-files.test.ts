@@ -2,6 +2,7 @@
 import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
+import { reportMissingContent } from "../../../src/datanode/chunks/missing-content.ts";
 import { COMMIT_BYTES, CommitQueue } from "../../../src/datanode/replica/commit-queue.ts";
 import { writes } from "../../adapters/conformance/node-writes.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
@@ -46,6 +47,22 @@ test("the lost chunks of a large file are examined together, and each raises its
   expect(cluster.member(1).node.metrics()).toContain(`qdfs_alarms{kind="corrupt"} ${CHUNKS}`);
   expect(decode.mock.calls.length / 3).toBeLessThan(CHUNKS);
   expect(cluster.fatal).toEqual([]);
+});
+
+test("the check after a restore reports each missing chunk of a large file, and decodes its head once", async () => {
+  const { cluster, rows } = await withLargeFile("scrub");
+  const reported: string[] = [];
+  using decode = spyOn(headCodec, "decode");
+  const checked = reportMissingContent({
+    runtime: cluster.runtime,
+    store: cluster.member(1).store,
+    replica: { readBetweenCommits: async (read) => read() },
+    files: { blob: (chunk) => (chunk === rows[5].chunk ? new Blob() : undefined) },
+    chunks: { hasCopy: () => true, readCopy: async ({ chunk }) => reported.push(chunk) },
+  });
+  await cluster.until(checked);
+  expect(reported.sort()).toEqual(rows.toSpliced(5, 1).map(({ chunk }) => chunk));
+  expect(decode).toHaveBeenCalledTimes(1);
 });
 
 test("large heads that are learned together are split into several commits", () => {
