@@ -139,6 +139,8 @@ test("the check for room counts more copies, shards, and DataNodes that share a 
   const sized = (partitions: number) =>
     nodes.map((node) => ({ ...node, freeBytes: 200 * PARTITION_BYTES, capacityBytes: partitions * PARTITION_BYTES }));
   expect([750, 1300].map((size) => short(map, draining(map, 5), sized(size)))).toEqual([[6], []]);
+  const apart = sized(1300).map((one) => ({ ...one, fileSystem: { device: `${one.node.number}`, usedBytes: one.usedBytes } }));
+  expect(short(map, draining(map, 5), apart)).toEqual([6]);
   const coded = withHolders({ ...map, storage: { k: 2, m: 1, holders: [] } });
   const onlyShards = nodes.map((node) => ({ ...node, shardBytes: node.usedBytes }));
   expect(short(coded, draining(coded, 5), onlyShards)).toEqual([6]);
@@ -170,10 +172,10 @@ test("a change that fits says beforehand if it will purge, and a replacement say
     return named.length;
   };
   const sixCopies = () => ({ ...map, policy: { ...map.policy, n: 6 } });
-  expect([await purging(checkRoom, 0.87, sixCopies), await purging(checkRoom, 0.88, sixCopies)]).toEqual([0, 6]);
+  expect([await purging(checkRoom, 0.85, sixCopies), await purging(checkRoom, 0.88, sixCopies)]).toEqual([0, 6]);
   const coding = (share: number, dropCopiesAfterMs: number) =>
     purging(checkRoomForStorage, share, { k: 4, m: 2, dropCopiesAfterMs });
   expect([await coding(1, 1), await coding(1.4, 1), await coding(1.4, 0)]).toEqual([0, 6, 0]);
   const [needed] = await describeNeededDisks(clientAt(0.5), [5]);
-  expect(held(5) / Number(/about ([\d.]+) GiB/.exec(needed)[1])).toBeCloseTo(7 / 8, 2);
+  expect(held(5) / Number(/at least ([\d.]+) GiB/.exec(needed)[1])).toBeCloseTo(7 / 8, 2);
 });

@@ -77,7 +77,7 @@ export async function describeNeededDisks(client: Client, numbers: readonly Node
   if (!map.policy.autoPurge) return [];
   return numbers.map((number) => {
     const size = formatSize(freeBytesToHold(shareBytesOf(map, status.nodes, number)));
-    return `the new disk for ${nodeName(number)} needs about ${size} of free space. With less, the cluster will purge its trash and old versions`;
+    return `the new disk for ${nodeName(number)} needs at least ${size} of free space, or the cluster may purge its trash and old versions`;
   });
 }
 
@@ -96,7 +96,7 @@ export function warnIfSurvivorsGrow(
 
 function warnOfPurging(output: Pick<Output, "warning">, shortages: readonly Shortage[]): void {
   if (shortages.length === 0) return;
-  const what = `this will purge the oldest deleted files and old versions to make room: ${formatShortages(shortages)}`;
+  const what = `this will probably purge the oldest deleted files and old versions to make room: ${formatShortages(shortages)}`;
   const advice = `To keep them, add a disk (${ADDING_GUIDE}), or restart with --auto-purge off`;
   output.warning(`${what}. ${advice}`, { willPurge: shortages.map(({ node }) => nodeName(node)) });
 }

@@ -80,3 +80,23 @@ test.if(LONG)("with 2+1, data without redundancy comes before the trash", async 
   await expectRepaired();
   expect(hasPurged()).toBe(true);
 });
+
+test.if(LONG).each(STORES)("with $name, rebalancing onto a small disk purges only after a command", async (store) => {
+  await fill(store);
+  const { files, store: index } = cluster.disk(1);
+  const shareBytes = index.usage().bytes;
+  for (const member of cluster.members) member.files.bytesMax += 2 ** 40;
+  const leave = (step: LeaveStep) => cluster.until(client.leave({ node: 1, step, dryRun: false, acceptLoss: false }));
+  await leave(LeaveStep.DRAIN);
+  await expectRepaired();
+  // A new leader does not know of the command, so it treats the moves like those to a disk that has just joined.
+  files.bytesMax = FREE_BYTES_MIN + Math.round(shareBytes / 0.85);
+  await leave(LeaveStep.CANCEL);
+  cluster.crashSuperNode();
+  cluster.restartSuperNode();
+  cluster.runtime.advance(150_000);
+  expect([hasPurged(), (await waits()).length]).toEqual([false, 1]);
+  await cluster.until(client.setWeights({ bySize: false, dryRun: false }));
+  await expectRepaired();
+  expect(hasPurged()).toBe(true);
+});

@@ -12,7 +12,15 @@ import { replicasFor } from "../map/placement.ts";
 import { movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
-import { bytesBeforePurging, bytesOnDisk, logicalBytesOf, MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
+import {
+  bytesBeforePurging,
+  bytesOnDisk,
+  logicalBytesOf,
+  MOVE_HEADROOM,
+  REPAIR_HEADROOM,
+  REPAIR_MARGINS,
+  spareBytes,
+} from "./headroom.ts";
 import { withHolders } from "./holders.ts";
 import { isSameCode } from "./storage.ts";
 import { fileSystemOf } from "./total-space.ts";
@@ -64,9 +72,9 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   return exceeding(map, reports, growthByMoves(map, target, reports), (report) => spareBytes(report, headroom));
 }
 
-/** The DataNodes that this growth would bring to automatic purging. */
+/** The DataNodes that this growth would bring to automatic purging, or so close that the estimate cannot tell. */
 export function purgingAfter(map: ClusterMap, reports: readonly DiskReport[], growth: Growth): readonly Shortage[] {
-  return map.policy.autoPurge ? exceeding(map, reports, growth, (report) => bytesBeforePurging(report, 0)) : [];
+  return map.policy.autoPurge ? exceeding(map, reports, growth, (report) => bytesBeforePurging(report, REPAIR_MARGINS)) : [];
 }
 
 /** The size of the data that a DataNode gets if it takes the place of this one. */
@@ -165,7 +173,8 @@ function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[]
     const free = group.map(({ freeBytes }) => freeBytes);
     const capacityBytes = group[0]?.capacityBytes ?? 0;
     const hasSameFree = Math.max(...free) - Math.min(...free) <= SAME_DISK_TOLERANCE * capacityBytes;
-    const fitsOnOne = sumBy(group, ({ usedBytes }) => usedBytes) + Math.min(...free) <= capacityBytes;
+    const inUseBytes = Math.max(...group.map(({ fileSystem, freeBytes }) => fileSystem?.usedBytes ?? capacityBytes - freeBytes));
+    const fitsOnOne = sumBy(group, ({ usedBytes }) => usedBytes) <= inUseBytes;
     return hasSameFree && fitsOnOne ? [group] : group.map((report) => [report]);
   });
 }
