@@ -6,7 +6,7 @@ import { covers } from "../core/access/table.ts";
 import { nodeName } from "../core/base/ids.ts";
 import { type AlarmKind, formatAlarm } from "../core/cluster/health/alarm.ts";
 import type { Grant } from "../core/ports.ts";
-import type { StatusReply, WorkerReport } from "../core/wire/messages.ts";
+import type { NodeStatus, StatusReply, WorkerReport } from "../core/wire/messages.ts";
 
 /** The kinds of alarm whose text describes only the DataNode, and never names a file or chunk. */
 const NAMELESS: readonly string[] = [
@@ -39,6 +39,10 @@ function withoutWorkerErrors<Server extends { readonly workers?: readonly Worker
   return server.workers ? { ...server, workers: server.workers.map((worker) => ({ ...worker, lastError: "" })) } : server;
 }
 
+function withoutDataDir(node: NodeStatus): NodeStatus {
+  return node.fileSystem ? { ...node, fileSystem: { ...node.fileSystem, dataDir: "" } } : node;
+}
+
 export function statusWithoutNames(status: StatusReply, grant: Grant | undefined): StatusReply {
   if (seesAll(grant)) return status;
   const { rebalance, garbage, storage, supernodes } = status;
@@ -48,7 +52,7 @@ export function statusWithoutNames(status: StatusReply, grant: Grant | undefined
   }));
   return {
     ...withoutNames(status, grant),
-    nodes: status.nodes.map(withoutWorkerErrors),
+    nodes: status.nodes.map(withoutWorkerErrors).map(withoutDataDir),
     ...(supernodes && { supernodes: supernodes.map(withoutWorkerErrors) }),
     raised,
     alarms: raised.flatMap(({ node, alarm }) => formatAlarm(alarm).map((words) => `${nodeName(node)}: ${words}`)),

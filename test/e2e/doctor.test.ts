@@ -76,7 +76,9 @@ describe("qdfs doctor", () => {
     expect(killed.nodes[1]).toMatchObject({ id: "dn-1", ifItDied: { unreadable: 1024, unwritable: 1024 } });
     const fix = killed.findings.find(({ kind }) => kind === "node-down")?.fix ?? [];
     const port = cluster.node(2).ready.grpc.split(":").at(-1);
-    expect(fix[0]).toBe(`qdfs datanode --port ${port} --data DIR --existing --supernode ${cluster.address}`);
+    expect(fix[0]).toBe(
+      `qdfs datanode --port ${port} --data ${cluster.node(2).ready.dataDir} --existing --supernode ${cluster.address}`,
+    );
     expect(fix[1]).toStartWith("qdfs datanode --port 0 ");
     expect(fix[2]).toStartWith("qdfs remove --dead dn-3");
     const { stdout } = await cluster.run(["doctor"]);

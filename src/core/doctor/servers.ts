@@ -74,7 +74,7 @@ function nodeFindings(
   const again =
     diskStep(observations, number) ??
     managedStart(observations.map, "datanode", addressOf(observations.map, number)) ??
-    nodeStart(observations.map, number);
+    startByHand(observations, number);
   const state = status?.node.state;
   const found: DoctorFinding[] = [];
   if (typeof answer === "string") {
@@ -164,7 +164,7 @@ function securityFindings({ status, map }: Observations): readonly DoctorFinding
   if (what === undefined) return [];
   const { nodes = [], clients = [] } = status?.insecure ?? {};
   const restarts = nodes.map((number) => {
-    return `${nodeStart(map, number, ["TOKEN"])}   # ${nodeName(number)}; \`qdfs token create --node\` prints the token`;
+    return `${nodeStart(map, number, { to: ["TOKEN"] })}   # ${nodeName(number)}; \`qdfs token create --node\` prints the token`;
   });
   const logins = clients.length > 0 ? ["qdfs login TOKEN   # at these clients; `qdfs token create` prints the token"] : [];
   const fix = nodes.length > 0 ? restarts : [...logins, "qdfs security secure"];
@@ -183,7 +183,13 @@ function returnHints(observations: Observations, number: NodeNumber): readonly s
   if (alarmAbout(status, number, "not-admitted")) return [admission(name)];
   if (isRefused(observations, number)) return restoreHints(observations);
   const managed = diskStep(observations, number) ?? managedStart(map, "datanode", addressOf(map, number));
-  return [managed ?? `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`];
+  return [managed ?? `${startByHand(observations, number)}   # starts ${name} again; add any other flags that it had`];
+}
+
+/** The leader knows the directory from the DataNode's last heartbeat. */
+function startByHand({ map, status }: Observations, number: NodeNumber): string {
+  const dataDir = status?.nodes.find(({ node }) => node.number === number)?.fileSystem?.dataDir ?? "";
+  return nodeStart(map, number, { dataDir });
 }
 
 function addressOf(map: ClusterMap, number: NodeNumber): string {

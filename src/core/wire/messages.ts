@@ -2091,6 +2091,8 @@ export interface FileSystemUse {
   readonly device: string;
   /** by all programs, as `df` shows it */
   readonly usedBytes: number;
+  /** the absolute path of the DataNode's directory, for the command that restarts it */
+  readonly dataDir?: string;
 }
 
 /** What a listing shows. */

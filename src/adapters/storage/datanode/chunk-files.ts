@@ -276,7 +276,7 @@ export class DiskChunkFiles implements ChunkFiles {
 
   fileSystem(): FileSystemUse | undefined {
     const usedBytes = this.#measure(() => diskUsedBytes(this.#chunks));
-    return usedBytes === undefined ? undefined : { device: this.#device, usedBytes };
+    return usedBytes === undefined ? undefined : { device: this.#device, usedBytes, dataDir: resolve(this.#dataDir) };
   }
 
   inodes(): Inodes {

@@ -3923,12 +3923,13 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.movesRequested != null) w.uint32(80).bool(m.movesRequested);
 }
 function readFileSystemUse(r: StrictReader, outer: number): Message {
-  const m: Message = { device: "", usedBytes: 0 };
+  const m: Message = { device: "", usedBytes: 0, dataDir: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.device = r.string(); break;
       case 16: m.usedBytes = r.uint64(); break;
+      case 26: m.dataDir = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3938,6 +3939,7 @@ function readFileSystemUse(r: StrictReader, outer: number): Message {
 function writeFileSystemUse(w: DirectWriter, m: Message): void {
   if (m.device != null) w.uint32(10).string(m.device);
   if (m.usedBytes != null) w.uint32(16).uint64(m.usedBytes);
+  if (m.dataDir != null) w.uint32(26).string(m.dataDir);
 }
 function readListRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, withoutMoved: false, known: "" };
