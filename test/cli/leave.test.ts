@@ -4,7 +4,7 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { formatLacking, formatRebuilt, lackingFields, leaveProgress, mayLackData } from "../../src/cli/administration/leave.ts";
 import { progressPrinter, waitFor } from "../../src/cli/administration/wait.ts";
 import { Output } from "../../src/cli/output/output.ts";
-import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
+import { drained, quorumInForce, replaced, restored, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { StatusReply } from "../../src/core/wire/messages.ts";
 import { Standing } from "../../src/core/wire/messages.ts";
@@ -70,6 +70,13 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   expect(formatLacking(stuck)).toBe(
     ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room. `qdfs storage` shows the progress",
   );
+});
+
+test("a replacement whose copies are complete does not wait for a share that has no room", async () => {
+  const moving = { ...observationsOf({ nodes: 3 }).status, quorums: [{ n: 3 }], rebalance: { waitsFor: [] } };
+  const stuck = { ...moving, raised: [{ node: 3, alarm: { kind: "repair-waits" } }] };
+  const short = { ...stuck, quorums: [{ n: 2 }] };
+  expect(await endOf(restored([4]), [...Array(4).fill(moving), ...Array(4).fill(short), stuck])).toBe(stuck);
 });
 
 test("a rebuild that has met damage does not claim that every file has its copies", () => {

@@ -10,6 +10,7 @@ import { isShardName } from "../../src/core/wire/stripe.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
 import { Backfill } from "../../src/datanode/migration/backfill.ts";
 import { CopyVerifier } from "../../src/datanode/migration/copy-verifier.ts";
+import { LostChunks } from "../../src/datanode/migration/lost-chunks.ts";
 import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
 import { Scrub } from "../../src/datanode/repair/scrub.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -104,6 +105,19 @@ test("the copies of full disks are verified, and only those that stay are read, 
   expect(reads.flatMap((read) => read.mock.calls)).toHaveLength(8);
 });
 
+test("intact copies stay while a full disk cannot replace its damaged ones, and the change ends once it has room", async () => {
+  await start(TWO);
+  damageFiles([1]);
+  cluster.disk(1).files.bytesMax = 0;
+  await setQuorum(ONE);
+  cluster.runtime.advance(10_000);
+  expect(quorumInForce(ONE).obstacle(await cluster.until(status())).message).toMatch(/chunk .* of .large .*(room|space)/);
+  await expectIntact();
+  cluster.disk(1).files.bytesMax = Number.MAX_SAFE_INTEGER;
+  expect(await lower()).toBe("done");
+  await expectIntact();
+});
+
 test("a chunk without an intact copy is named, and holds up only its partition, across restarts, until it is purged", async () => {
   await start({ ...TWO, changingMax: 1 });
   const [chunk] = namesAt(1);
@@ -136,6 +150,16 @@ test("a damaged chunk that no file needs holds up nothing", async () => {
   expect(await lower()).toBe("done");
 });
 
+test("the lost chunks of a file share one read of its head", async () => {
+  await start(TWO);
+  const head = { current: await cluster.until(client.head("/large")), history: [] };
+  const coordinator = { settledHead: mock(async () => head) };
+  const lost = new LostChunks({ runtime: cluster.runtime, coordinator, chunkRepair: { want: async () => {} } });
+  for (const chunk of ["00000000000000ff-0", "00000000000000ff-1", ...namesAt(1)])
+    expect(await lost.report({ chunk, owner: "/large" })).toBe(namesAt(1).includes(chunk));
+  expect(coordinator.settledHead).toHaveBeenCalledTimes(1);
+});
+
 test("a drain repairs the copies that stay before it ends", async () => {
   await start({ ...TWO, nodes: 3 });
   const moving = namesAt(3);
@@ -148,12 +172,19 @@ test("a drain repairs the copies that stay before it ends", async () => {
   await expectIntact();
 });
 
+/** Lets the replicas drop the copies that they keep beside their stripes. DataNode 1 is late with that. */
+async function dropCopiesExceptAtFirst() {
+  spyOn(cluster.member(1).node.stripes.steps, "take").mockResolvedValue();
+  await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+  cluster.runtime.advance(3_000);
+}
+
 test("the last copy beside damaged shards is not given up to a replica that has only the stripe", async () => {
   await start(THREE, { k: 2, m: 1, dropCopiesAfterMs: 3_600_000 });
-  for (const { store } of cluster.members.slice(1))
-    for (const row of store.stripesAfter("", 99)) Object.assign(store.stripeOf(row.chunk), { hasCopy: false });
+  await dropCopiesExceptAtFirst();
+  expect([1, 2, 3].map((node) => namesAt(node).filter(isCopy).length)).toEqual([8, 0, 0]);
   damageFiles([1, 2], isShardName);
-  expect(await lower(TWO)).toBe("done");
+  expect(await lower(ONE)).toBe("done");
   await expectIntact();
 });
 
@@ -161,8 +192,7 @@ test("copies are not dropped for damaged shards if the first replica's copy is d
   await start(THREE, { k: 2, m: 1, dropCopiesAfterMs: 3_600_000 });
   damageFiles([1, 2], isShardName);
   damageFiles([1], isCopy);
-  await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
-  expect(await outcomeOf(wait(stored()))).toBe("done");
+  await dropCopiesExceptAtFirst();
   await expectIntact();
 });
 

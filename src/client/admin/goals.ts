@@ -141,7 +141,8 @@ export function fullHolders({ nodes, storage }: StatusReply): readonly string[] 
 export function restored(numbers: readonly NodeNumber[]): Goal {
   const isReached = (status: StatusReply): boolean => {
     const dead = status.nodes.flatMap(({ node }) => (standingOf(node) === Standing.DEAD ? [node.number] : []));
-    const mayBeStuck = status.nodes.some(({ node }) => node.state === NodeState.DOWN || node.full);
+    const lacksRoom = status.raised.some(({ alarm }) => alarm.kind === "repair-waits");
+    const mayBeStuck = lacksRoom || status.nodes.some(({ node }) => node.state === NodeState.DOWN || node.full);
     // No DataNode has the number 0. So the copies are checked even if all the dead have left the map.
     return [0, ...numbers, ...dead].every((number) => replaced(number).isReached(status)) && (mayBeStuck || !status.rebalance);
   };
@@ -170,7 +171,10 @@ export function quorumInForce(wanted: QuorumSpec): Goal {
       throw new QdfsError("CONFLICT", `somebody else set another quorum meanwhile: ${formatQuorum(policy)}`, { n, w, r, name });
     return Boolean(policy.sinceMs);
   };
-  return { isReached, usesReports: false, obstacle: lostData };
+  // A lower N waits for copies to be verified and repaired (P65), which a full disk or a read error can prevent for good.
+  const obstacle = (status: StatusReply): QdfsError | undefined =>
+    status.quorums.some(({ n }) => n > wanted.n) ? blockedMove(status) : lostData(status);
+  return { isReached, usesReports: false, obstacle };
 }
 
 /** All chunks are stored as the map says. With `wanted`, `isReached` throws CONFLICT if somebody sets another code. */

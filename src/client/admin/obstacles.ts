@@ -45,7 +45,7 @@ export function blockedMove(status: StatusReply): QdfsError | undefined {
 
 /** The error of a command that has stopped waiting for a change. */
 export function unfinished(why: string): QdfsError {
-  const hint = "keep the old disk. The cluster continues by itself, and `qdfs doctor` says what it needs";
+  const hint = "do not wipe any disk yet. The cluster continues by itself, and `qdfs doctor` says what it needs";
   return new QdfsError("CLUSTER_WAITING", `the change has not ended, and makes no progress: ${why}`, { hint });
 }
 

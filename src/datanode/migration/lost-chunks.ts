@@ -30,6 +30,8 @@ export class LostChunks {
   readonly #parts: LostChunksParts;
   readonly #owners = new Map<Path, Promise<Owner | undefined>>();
   #extents = 0;
+  /** Files that have just proved to lack a chunk. Their other lost chunks count as needed, without a look at the head. */
+  readonly #damaged = new Set<Path>();
 
   constructor(parts: LostChunksParts) {
     this.#parts = parts;
@@ -41,12 +43,15 @@ export class LostChunks {
    */
   async report({ chunk, owner }: OwnedChunk): Promise<boolean | undefined> {
     const { chunkRepair, runtime } = this.#parts;
+    if (this.#damaged.has(owner)) return true;
     if (this.#owners.size === 0) runtime.timers.after(HEADS_KEPT_MS, () => this.#forget());
     const reading = this.#owners.get(owner) ?? withTimeout(runtime.timers, QUORUM_TIMEOUT_MS, this.#read(owner));
     this.#owners.set(owner, reading);
     const found = await reading;
     const named = found?.named(chunk);
     if (named === undefined) return found?.isLiveUpload;
+    if (this.#damaged.size === 0) runtime.timers.after(HEADS_KEPT_MS, () => this.#damaged.clear());
+    this.#damaged.add(owner);
     await chunkRepair.want({ ...named, owner });
     return true;
   }

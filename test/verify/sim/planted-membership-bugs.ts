@@ -31,7 +31,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a replica that stays confirms its copy from the index, and the intact copy is given up (P65)",
     edits: [{ file: "src/datanode/migration/backfill.ts", find: "if (!needsRead) return taken;", replace: "return taken;" }],
     recipe: "last-copy",
-    seed: 1,
+    seed: 5,
   },
   {
     name: "accepted-after-adoption",
