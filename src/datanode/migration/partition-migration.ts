@@ -26,18 +26,15 @@
  * slows down when settles take twice their shortest time. A replica that has left deletes its data a minute later.
  */
 
-import { checksumOf } from "../../core/base/checksum.ts";
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
-import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
-import { nodeOf } from "../../core/cluster/map/map.ts";
 import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { isRebuild } from "../../core/cluster/map/rebuild.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
-import type { BulkClient, Runtime } from "../../core/ports.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { ballotIn, isAbsent } from "../../core/register/ballot.ts";
 import { reachesIn, writeNeed } from "../../core/register/quorum.ts";
 import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../core/wire/messages.ts";
@@ -47,6 +44,7 @@ import type { Workers } from "../../core/workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
 import type { InventorySet } from "./inventory-set.ts";
@@ -62,8 +60,6 @@ const MIGRATION_FILES_IN_FLIGHT = 64;
 const CHUNK_GROUP_WEIGHT = 8;
 /** Nobody waits for a replica that is not needed. If it has this many unanswered requests, it gets no more until it answers. */
 const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
-/** The number of copies that are downloaded at a time from replicas that cannot verify them. */
-const REMOTE_READS_MAX = 4;
 /** Pause before a file or chunk that could not be copied is tried again. */
 const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
@@ -111,7 +107,7 @@ export interface PartitionMigrationParts {
   readonly runtime: Runtime;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
-  readonly bulk: BulkClient;
+  readonly chunkRepair: ChunkRepair;
   readonly coordinator: Coordinator;
   readonly reconciler: Reconciler;
   readonly workers: Workers;
@@ -123,7 +119,7 @@ export class PartitionMigration {
   readonly #runtime: Runtime;
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
-  readonly #bulk: BulkClient;
+  readonly #chunkRepair: ChunkRepair;
   readonly #coordinator: Coordinator;
   readonly #reconciler: Reconciler;
   readonly #jobs = new Map<number, Job>();
@@ -133,14 +129,22 @@ export class PartitionMigration {
   readonly #running = new Set<Kind>();
   readonly #throttle: MigrationThrottle;
   readonly #rebuildWindow = new RebuildWindow();
-  readonly #downloads = new Semaphore(REMOTE_READS_MAX);
   readonly #worker: Worker;
 
-  constructor({ runtime, maps, peers, bulk, coordinator, reconciler, workers, rebalanceBytesPerSec }: PartitionMigrationParts) {
+  constructor({
+    runtime,
+    maps,
+    peers,
+    chunkRepair,
+    coordinator,
+    reconciler,
+    workers,
+    rebalanceBytesPerSec,
+  }: PartitionMigrationParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#peers = peers;
-    this.#bulk = bulk;
+    this.#chunkRepair = chunkRepair;
     this.#coordinator = coordinator;
     this.#reconciler = reconciler;
     this.#worker = workers.add({
@@ -363,15 +367,10 @@ export class PartitionMigration {
   }
 
   /** A replica of a release before 0.8.0 answers from its index, so its copy is read here. Returns what is wrong with it. */
-  async #verifyRemotely(job: Job, node: NodeNumber, { chunk, checksum }: ChunkAt): Promise<string | undefined> {
-    const { http } = nodeOf(this.#maps.map, node);
-    const bytes = await this.#downloads.run(() => this.#bulk.getChunk(http, chunk));
-    if (checksumOf(bytes) !== checksum) {
-      await this.#bulk.reportChunk(http, chunk);
-      return "has a damaged copy";
-    }
-    job.verifiedBytes += bytes.length;
-    return undefined;
+  async #verifyRemotely(job: Job, node: NodeNumber, wanted: ChunkAt): Promise<string | undefined> {
+    const sizeBytes = await this.#chunkRepair.verifyAt(node, wanted);
+    job.verifiedBytes += sizeBytes ?? 0;
+    return sizeBytes === undefined ? "has a damaged copy" : undefined;
   }
 
   /** Records that a replica has found no intact copy anywhere, and returns that as the cause of its failure. */
