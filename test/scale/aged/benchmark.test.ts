@@ -24,6 +24,7 @@ test.each<[Partial<Figures>, string[]]>([
   [{ readBytes: 16 * MIB, stretchMs: 251 }, ["reads", "stretch"]],
   [{ row: "start", readBytes: 10 * MIB }, ["scan"]],
   [{ row: "start", readBytes: 2 * MIB }, []],
+  [{ row: "first-space", virtualMs: 60_000 }, ["wait"]],
 ])("a row that grows to %j misses the targets %j", (whole, missed) => {
   expect(missedTargets(TENTH, { ...TENTH, ...whole }, 10_000, MIB)).toEqual(missed);
 });

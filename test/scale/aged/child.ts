@@ -1,4 +1,5 @@
 /** Runs one scenario in a process of its own, so that the memory and the I/O are its alone. It prints a line of JSON for each row. */
+import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { collectGarbageNear } from "../../../src/cli/process/memory-watch.ts";
 import { setProcessMemory } from "../../../src/core/base/memory/memory-budget.ts";
 import { SCENARIOS } from "./scenarios/all.ts";
@@ -8,6 +9,18 @@ export interface Job extends TrialSetup {
   /** The scenario ends after this row. */
   readonly lastRow: string;
   readonly budgetBytes: number;
+  /** Multiplies the size of SQLite's page cache. */
+  readonly cacheFactor: number;
+}
+
+function scalePageCaches(factor: number): void {
+  const { open } = Database;
+  Database.open = (...args): Database => {
+    const database = open(...args);
+    const [size] = database.prepare<[number]>("PRAGMA cache_size").row();
+    database.prepare(`PRAGMA cache_size = ${Math.floor(size * factor)}`).run();
+    return database;
+  };
 }
 
 const job: Job = JSON.parse(process.argv[2]);
@@ -18,6 +31,7 @@ process.on("uncaughtException", (error) => {
 });
 setProcessMemory("datanode", job.budgetBytes);
 collectGarbageNear(job.budgetBytes);
+if (job.cacheFactor !== 1) scalePageCaches(job.cacheFactor);
 const trial = new Trial(job, scenario, (figures) => {
   console.log(JSON.stringify(figures));
   if (figures.row === job.lastRow && figures.row !== scenario.rows.at(-1)) process.exit(0);

@@ -95,6 +95,7 @@ export class AgedCluster {
     if (!shape.hasFiles) {
       files.blob = (chunk) => new Blob([contentOf(chunk)]);
       files.read = async (chunk) => contentOf(chunk);
+      files.remove = async () => {};
     }
     return { number, directory, store, files };
   }

@@ -46,7 +46,7 @@ export function shapeOf(store: StoreName, scale: number, hasFiles: boolean): Sha
   const changed: Fate[] = ["overwritten", "deleted", "orphaned"];
   switch (store) {
     case "dumps":
-      return { keys: hasFiles ? 3 : 100, parts: scaled(10_000), fates: [...changed, "overwritten"], hasFiles };
+      return { keys: hasFiles ? 3 : 100, parts: scaled(10_000), fates: [...changed, ...Array(22).fill("overwritten")], hasFiles };
     case "many":
       return {
         keys: scaled(hasFiles ? 60_000 : 2_000_000),

@@ -24,6 +24,7 @@ const USAGE = `npm run bench:aged -- [OPTIONS]
   --row NAME,…      ${ROWS.join(", ")}
   --memory SIZE     the budget of \`qdfs server\`, of which the benchmark gets a DataNode's share
   --limit DURATION  the CPU time after which a row fails (default: 10m)
+  --scale-cache     scales SQLite's page cache with the store, so that the smaller store does not fit into it either
   --keep DIR        keeps the fabricated stores there, and uses them again
   --profile DIR     writes a CPU profile of each scenario there
   --logs            prints the logs of the servers
@@ -45,6 +46,7 @@ interface Options extends Pick<Job, "budgetBytes" | "limitMs" | "showsLogs"> {
   readonly scale: number;
   readonly stores: readonly StoreName[];
   readonly rows: readonly string[];
+  readonly scalesCache: boolean;
   readonly keep: string | undefined;
   readonly profile: string | undefined;
 }
@@ -57,8 +59,9 @@ function parseNames<Name extends string>(typed: string | undefined, all: readonl
 
 function parseOptions(): Options {
   const text = { type: "string" } as const;
+  const flag = { type: "boolean", default: false } as const;
   const options = { scale: text, store: text, row: text, memory: text, limit: text, keep: text, profile: text };
-  const { values } = parseArgs({ options: { ...options, logs: { type: "boolean", default: false } } });
+  const { values } = parseArgs({ options: { ...options, logs: flag, "scale-cache": flag } });
   const scale = Number(values.scale ?? 1);
   const stores = parseNames(values.store, STORES);
   if (!Number.isFinite(scale) || scale < 0.01) throw new Error("--scale must be a number of at least 0.01");
@@ -71,6 +74,7 @@ function parseOptions(): Options {
     budgetBytes: shareOf("datanode", budgetOf(values.memory, counts, availableMemory()).budgetBytes, counts),
     limitMs: parseDuration(values.limit ?? "10m"),
     showsLogs: values.logs,
+    scalesCache: values["scale-cache"],
     keep: values.keep,
     profile: values.profile,
   };
@@ -112,7 +116,8 @@ class Benchmark {
     const shape = shapeOf(store, scale, scenario.needsFiles ?? false);
     const name = `${store}-${shape.keys}x${shape.parts}${shape.hasFiles ? "-files" : ""}`;
     const original = resolve(this.#options.keep ?? this.#scratch, name);
-    const job = { ...this.#options, shape, original, directory: join(this.#scratch, "run"), lastRow };
+    const cacheFactor = this.#options.scalesCache ? scale : 1;
+    const job = { ...this.#options, cacheFactor, shape, original, directory: join(this.#scratch, "run"), lastRow };
     if (!existsSync(join(original, "catalogue.db"))) {
       rmSync(original, { recursive: true, force: true });
       await fabricate(join(original, "disk"), shape);

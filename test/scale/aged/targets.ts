@@ -1,5 +1,5 @@
 /** What the benchmark measures, and the targets that each row has to meet. */
-import { MIB } from "../../../src/core/limits.ts";
+import { FREEING_WAIT_MS, MIB } from "../../../src/core/limits.ts";
 
 export interface Figures {
   readonly row: string;
@@ -23,6 +23,8 @@ const STRETCH_MS_MAX = 250;
 const FLOORS = { cpuMs: 50, readBytes: MIB, writtenBytes: MIB };
 /** These rows must not wait for a scan of the chunk index. */
 const PROMPT_ROWS = ["start", "first-space"];
+/** This row lasts for a fixed time, in which a small store runs out of work. So its growth says nothing. */
+const TIMED_ROW = "all-workers";
 /** A row counts as such a scan if its reads grow with the store, and amount to about half of the index. */
 const SCAN = { growthMin: 3, bytesPerChunkMin: 40 };
 
@@ -35,13 +37,15 @@ export function growthOf(cost: Cost, tenth: Figures, whole: Figures): number {
 /** The names of the targets that a row misses. `chunks` is the size of the whole store. */
 export function missedTargets(tenth: Figures, whole: Figures, chunks: number, budgetBytes: number): string[] {
   const isScan = growthOf("readBytes", tenth, whole) > SCAN.growthMin && whole.readBytes > chunks * SCAN.bytesPerChunkMin;
+  const growsTooFast = (cost: Cost): boolean => whole.row !== TIMED_ROW && growthOf(cost, tenth, whole) > GROWTH_MAX;
   const isMissed = {
-    CPU: growthOf("cpuMs", tenth, whole) > GROWTH_MAX,
-    reads: growthOf("readBytes", tenth, whole) > GROWTH_MAX,
-    writes: growthOf("writtenBytes", tenth, whole) > GROWTH_MAX,
+    CPU: growsTooFast("cpuMs"),
+    reads: growsTooFast("readBytes"),
+    writes: growsTooFast("writtenBytes"),
     stretch: Math.max(tenth.stretchMs, whole.stretchMs) > STRETCH_MS_MAX,
     memory: Math.max(tenth.memoryBytes, whole.memoryBytes) > budgetBytes,
     scan: PROMPT_ROWS.includes(whole.row) && isScan,
+    wait: PROMPT_ROWS.includes(whole.row) && whole.virtualMs > FREEING_WAIT_MS,
   };
   return Object.entries(isMissed).flatMap(([name, missed]) => (missed ? [name] : []));
 }

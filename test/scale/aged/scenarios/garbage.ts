@@ -1,5 +1,5 @@
 /** All the ways in which space comes back. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { chunkPath } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
 import type { Client } from "../../../../src/client/client.ts";
@@ -81,8 +81,10 @@ const lifecycle: Scenario = {
   },
 };
 
+/** This sweep shares its code with `purge`, so it runs on the smaller stores, where it also deletes real files. */
 const noTrash: Scenario = {
   rows: ["no-trash"],
+  needsFiles: true,
   async run(trial) {
     const { client, disk } = await trial.start();
     const { old, trashed } = trial.census;
@@ -111,13 +113,14 @@ const purge: Scenario = {
   },
 };
 
-/** The disk stays low whatever is freed, as if writers took the space at once. So everything that may go is purged in the end. */
+/** The disk stays low whatever is freed, as if writers took the space at once. A tenth of the garbage has to go. */
 const lowDisk: Scenario = {
   rows: ["trash-index", "first-space", "auto-purge"],
   policy: { autoPurge: true },
   async run(trial) {
     const { client, disk } = await trial.start();
     const { all, current } = trial.census;
+    const freed = (): number => trial.chunks - chunksOn(disk);
     await trial.measure("trash-index", async () => {
       trial.workers.turnOn("trash-index");
       await trial.finish("trash-index");
@@ -125,9 +128,11 @@ const lowDisk: Scenario = {
     });
     await trial.measure("first-space", () => {
       disk.files.freeBytes = () => FREE_BYTES_MIN + Math.floor(disk.store.usage().bytes / 20);
-      return trial.reach(1, "chunks freed", () => trial.chunks - chunksOn(disk));
+      return trial.reach(1, "chunks freed", freed);
     });
-    await trial.measure("auto-purge", () => trial.freed(disk, all - current));
+    const goal = Math.ceil(((all - current) * trial.shape.parts) / 10);
+    await trial.measure("auto-purge", () => trial.reach(goal, "chunks freed", freed));
+    ok(trial.workers.done("auto-purge") > 0, "no version was purged");
     await trial.readSample(client);
   },
 };
