@@ -11,6 +11,6 @@ test.each([1, 2])("a file that was written just before a crash is later readable
   expect(cluster.disk(3 - lost).store.unmarkedSequences()).toHaveLength(1);
   cluster.runtime.advance(6_000);
   cluster.crash(lost);
-  expect(await cluster.until(client.stat("/a"))).toMatchObject({ version: 1 });
+  expect(await cluster.until(client.stat("/a"))).toMatchObject({ version: { version: 1 } });
   expect(cluster.fatal).toEqual([]);
 });

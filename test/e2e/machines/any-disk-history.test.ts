@@ -94,7 +94,7 @@ for (const count of [2, 4])
       await network.startAll([...list, "--cluster-secret-file", network.secretFile]);
       const { quorum, supernodes } = await untilSettled(machine, count + 2);
       expect(quorum).toMatchObject({ n: 3, w: 2, r: 2 });
-      expect(supernodes.map(({ address }) => address).sort()).toEqual(["node1:7000", "node2:7000", "node3:7000"]);
+      expect(supernodes.map(({ grpc }) => grpc).sort()).toEqual(["node1:7000", "node2:7000", "node3:7000"]);
       await machine.crash();
       await objects.compare(network.machines[2]);
     },

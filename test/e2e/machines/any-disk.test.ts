@@ -7,7 +7,7 @@ import { refused, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
 
-const USUAL = ["data1/super", "data2/super-2", "data3/super-3"];
+const USUAL = ["data1/super", "data2/super.2", "data3/super.3"];
 
 function withDisks(count: number, name: string, run: (store: SeveralDisks, network: TestNetwork) => Promise<void>): void {
   test.if(WITH_MACHINES)(name, async () => {
@@ -102,7 +102,7 @@ withDisks(
     for (const disk of [1, 2, 3]) await store.bringBack(disk, (disk % 3) + 1);
     await store.boot();
     await store.untilWhole(3);
-    expect((await machine.rows(["status"]))[0].supernodes.map(({ name }) => name)).toEqual(["sn-1", "sn-2", "sn-3"]);
+    expect((await machine.rows(["status"]))[0].supernodes.map(({ id }) => id)).toEqual(["sn-1", "sn-2", "sn-3"]);
     for (const flags of [["--restored"], ["--cluster-secret-file", network.secretFile]]) {
       await store.boot(...flags);
       await store.untilWhole(3);
@@ -121,14 +121,14 @@ withDisks(5, "SuperNodes have left a disk when its drain or removal ends", async
     await machine.ok(["remove", await store.nodeOn(disk)]);
     await store.takeAway(disk);
   };
-  await retire(2, ["data1/super", "data3/super-3", "data4/super-2"]);
+  await retire(2, ["data1/super", "data3/super.3", "data4/super.2"]);
   await store.takeAway(3);
   const dead = await store.nodeOn(3);
-  await untilSuggested(machine, `qdfs remove --dead ${dead}`);
+  await untilSuggested(machine, `qdfs replace ${dead}`);
   await until(async () => (await machine.run(["remove", "--dead", dead, "--dry-run"])).exit === 0, `${dead} is down`);
   await machine.ok(["remove", "--dead", dead]);
-  expect(await store.superNodeDirectories()).toEqual(["data1/super", "data4/super-2", "data5/super-3"]);
-  await retire(1, ["data4/super", "data5/super-3"]);
+  expect(await store.superNodeDirectories()).toEqual(["data1/super", "data4/super.2", "data5/super.3"]);
+  await retire(1, ["data4/super", "data5/super.3"]);
   await store.untilWhole(2);
   await store.expectReadable();
 });
@@ -170,7 +170,7 @@ withDisks(3, "a single machine with a URL hands its further SuperNodes over to n
   await store.machine.stop();
   for (const _ of [2, 3]) await network.addMachine();
   await network.startAll([store.list[0], `http://node{2...3}${network.mount}/data1`, ...store.list.slice(1)]);
-  const addresses = async () => (await untilSettled(store.machine, 5)).supernodes.map(({ address }) => address).sort();
+  const addresses = async () => (await untilSettled(store.machine, 5)).supernodes.map(({ grpc }) => grpc).sort();
   await until(async () => (await addresses()).join() === "node1:7000,node2:7000,node3:7000", "each machine has a SuperNode");
   await store.expectReadable();
 });

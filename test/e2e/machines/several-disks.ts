@@ -63,9 +63,9 @@ export class SeveralDisks {
     return `dn-${JSON.parse(await this.#shell(`cat shelf/${disk}/dn1/identity.json`)).node}`;
   }
 
-  /** The directories of SuperNodes on the mounted disks, such as "data2/super-2". */
+  /** The directories of SuperNodes on the mounted disks, such as "data2/super.2". */
   async superNodeDirectories(): Promise<string[]> {
-    return (await this.#shell("ls -d data*/*/map.db")).match(/^data\d\/super(-\d)?(?=\/)/gm) ?? [];
+    return (await this.#shell("ls -d data*/*/map.db")).match(/^data\d\/super(\.\d)?(?=\/)/gm) ?? [];
   }
 
   /** Waits until the cluster is healthy and at rest, with this many SuperNodes. */

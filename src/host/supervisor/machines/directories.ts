@@ -82,7 +82,7 @@ export function clusterIdsOf({ record, dataNodes, superNode }: Directory): reado
 
 /** The name says which port the SuperNode has, so that follows the disk to any path. Releases before 0.8.0 ignore these names. */
 function furtherDirectories(read: (name: string) => ServerDirectory): readonly ServerDirectory[] {
-  return FURTHER_OFFSETS.map((portOffset) => ({ ...read(`${SUPER}-${portOffset + 1}`), portOffset }));
+  return FURTHER_OFFSETS.map((portOffset) => ({ ...read(`${SUPER}.${portOffset + 1}`), portOffset }));
 }
 
 export function unusableDirectory(path: string, failure: QdfsError, fault: DiskFault | undefined): Directory {
