@@ -37,6 +37,8 @@ import { UndeliveredChanges } from "./undelivered.ts";
 const BATCH_MAX = 256;
 /** How long a round waits for the search for dropped chunks. In a large store, that search goes on in the background. */
 const DROPPED_WAIT_MS = 500;
+/** If the trash is large, that search begins this much later, and leaves the disk to the first purges. */
+const DROPPED_DELAY_MS = 5_000;
 /** How long a chunk waits for a scan if the previous scan has found nothing, and how many waiting chunks are remembered. */
 const SCAN_WAIT = { msMax: 5_000, chunksMax: 4_096 };
 const PAUSE_AFTER_FAILURE_MS = 1_000;
@@ -392,10 +394,15 @@ export class AutoPurge {
     const { hasMore } = this.#large;
     const rest = this.#hasWaitingWriter && !hasMore ? REST_WHILE_WRITES_WAIT : REST;
     if (!this.#hasRested(rest, this.#droppedScan)) return;
-    const beganMs = this.#nowMs;
+    const delayMs = hasMore ? DROPPED_DELAY_MS : 0;
+    const beganMs = this.#nowMs + delayMs;
     this.#droppedScan = { endedMs: Number.POSITIVE_INFINITY, tookMs: 0 };
-    const scan = this.#dropped
-      .scan(this.#worker, { isFull: this.#wasFull || this.#hasWaitingWriter })
+    // Silent puts are given up only while the disk is full, which may end long before the search does.
+    const hadWaitingWriter = this.#hasWaitingWriter;
+    const isFull = (): boolean => this.#wasFull || (hadWaitingWriter && (this.#nowMs - beganMs < DROPPED_WAIT_MS || this.#isTight));
+    const scan = this.#worker
+      .pause(delayMs)
+      .then(() => this.#dropped.scan(this.#worker, isFull))
       .catch((error) => this.#worker.recordOrThrow(error))
       .finally(() => {
         this.#droppedScan = { endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs };

@@ -62,13 +62,14 @@ export class DroppedChunks {
   }
 
   /** Goes through the chunk index once. What fails is left for the next scan. */
-  async scan(worker: Worker, disk: { readonly isFull: boolean }): Promise<void> {
+  async scan(worker: Worker, isFull: () => boolean): Promise<void> {
     const { orphans } = this.#parts;
     const examine = async (suspect: OwnedRows): Promise<void> => {
       const { head, rows } = await orphans.unnamedIn(suspect);
+      this.#isFull = isFull();
       await this.examine({ ...suspect, rows }, head);
     };
-    this.beginScan(disk);
+    this.beginScan({ isFull: isFull() });
     await inParallel(
       orphans.suspects(() => true),
       FILES_AT_ONCE,
