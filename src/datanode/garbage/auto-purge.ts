@@ -399,7 +399,8 @@ export class AutoPurge {
     this.#droppedScan = { endedMs: Number.POSITIVE_INFINITY, tookMs: 0 };
     // Silent puts are given up only while the disk is full, which may end long before the search does.
     const hadWaitingWriter = this.#hasWaitingWriter;
-    const isFull = (): boolean => this.#wasFull || (hadWaitingWriter && (this.#nowMs - beganMs < DROPPED_WAIT_MS || this.#isTight));
+    const isFull = (): boolean =>
+      this.#wasFull || (hadWaitingWriter && (this.#nowMs - beganMs < DROPPED_WAIT_MS || this.#isTight));
     const scan = this.#worker
       .pause(delayMs)
       .then(() => this.#dropped.scan(this.#worker, isFull))
