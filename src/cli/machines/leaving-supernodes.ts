@@ -10,11 +10,11 @@ import { andList } from "../../core/base/text.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
 import { isMajority } from "../../core/cluster/map/supernodes.ts";
-import { machineOf, machinesIn, superNodesOn } from "../../core/cluster/membership/machines.ts";
+import { machineOf, superNodesOn } from "../../core/cluster/membership/machines.ts";
 import { lastAddressOf, partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { ledStatus, type Observations } from "../../core/doctor/observations.ts";
-import { observedSuperNodes } from "../../core/doctor/supernodes.ts";
+import { loneSurvivor, observedSuperNodes } from "../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node } from "../../core/wire/messages.ts";
 import { localRepair } from "./local-repair.ts";
 
@@ -78,12 +78,10 @@ export async function continueWithoutDisks(
   { dryRun, acceptLoss }: Readonly<Record<"dryRun" | "acceptLoss", boolean>>,
 ): Promise<string | undefined> {
   const { map } = observations;
-  const members = observedSuperNodes(observations);
-  const [survivor, another] = members.filter(({ silence }) => silence === undefined);
-  if (!isListed(map) || machinesIn(map).length > 1 || survivor === undefined || another !== undefined) return undefined;
-  const failed = silentNodes(observations, targets);
-  if (failed.length === 0 || isMajority(map, (number) => number === survivor.number)) return undefined;
-  const silent = members.filter((member) => member !== survivor);
+  const survivor = loneSurvivor(observations);
+  const failed = survivor === undefined ? [] : silentNodes(observations, targets);
+  if (survivor === undefined || failed.length === 0) return undefined;
+  const silent = observedSuperNodes(observations).filter(({ number }) => number !== survivor.number);
   const names = andList(silent.map(({ name }) => name));
   const numbers = failed.map(({ number }) => number);
   if (!acceptLoss && partitionsLosingWrites(map, numbers) > 0) {

@@ -22,7 +22,7 @@ import { restoreSteps } from "./fork.ts";
 import { isListed, managedStart } from "./launch.ts";
 import { machineFindings, replaceHints, SALVAGE } from "./machines.ts";
 import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
-import { canFollowNewSuperNode, superNodeFindings } from "./supernodes.ts";
+import { canFollowNewSuperNode, loneSurvivor, superNodeFindings } from "./supernodes.ts";
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
   const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
@@ -237,7 +237,7 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   const { map } = observations;
   if (needsRefusedDisks(observations) || isOutageInDoubt(observations)) return [];
   const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
-  if (ledStatus(observations) === undefined && !canRebuild) return [];
+  if (ledStatus(observations) === undefined && !canRebuild && loneSurvivor(observations) === undefined) return [];
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number) && !isRefused(observations, number));
   if (lost.length === 0) return [];

@@ -59,6 +59,14 @@ export function canRecoverSuperNodes(observations: Observations): boolean {
   );
 }
 
+/** The last SuperNode of a single machine that answers, if it has no majority. `qdfs replace` lets it continue alone. */
+export function loneSurvivor(observations: Observations): ObservedSuperNode | undefined {
+  const { map } = observations;
+  const [survivor, another] = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
+  if (!isListed(map) || machinesIn(map).length > 1 || another !== undefined) return undefined;
+  return isMajority(map, (number) => number === survivor?.number) ? undefined : survivor;
+}
+
 function isReached(observations: Observations, machine: string): boolean {
   const live = answering(observations);
   return nodesOn(observations.map, machine).some(({ number }) => live.has(number));

@@ -5,6 +5,7 @@ import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { bytesOf, scratch, until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, statusOf, untilSettled } from "../machine-objects.ts";
+import { untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { recordRequests } from "../s3-history.ts";
 import { SeveralDisks } from "./several-disks.ts";
@@ -69,6 +70,7 @@ for (const count of [2, 4])
         if (!isLost || random.unit() < 0.5) await reboot().then(expectService);
         if (isLost) {
           await store.insertNew(disk);
+          await untilSuggested(machine, `qdfs replace ${name}`);
           await machine.ok(["replace", name]);
         } else await store.bringBack(disk);
         if (random.unit() < 0.3) await reboot();
