@@ -12,7 +12,7 @@
  */
 
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rename, rm, unlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../../core/base/checksum.ts";
@@ -259,7 +259,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   async remove(chunk: ChunkId): Promise<void> {
-    await this.#unlessMissing(chunk, (path) => rm(path));
+    await this.#unlessMissing(chunk, (path) => unlink(path));
   }
 
   async *list(): AsyncGenerator<readonly ChunkId[], undefined> {
