@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { withoutOthers } from "../../src/core/cluster/map/supernodes.ts";
+import { Standing } from "../../src/core/wire/messages.ts";
 import { confirmRevocation } from "../../src/supernode/recovery/confirmed-revocation.ts";
 import { consultWitnesses } from "../../src/supernode/recovery/witnesses.ts";
 
@@ -46,4 +47,10 @@ test.each([
   const newerMap = (node) => (answering.includes(node) ? Promise.resolve(undefined) : Promise.reject(silence));
   const confirmed = confirmRevocation({ name: "a", role }, { map: () => OWN, newerMap }, (node) => heard.includes(node));
   expect(await confirmed.catch((error) => error.code)).toBe(code);
+});
+
+test("a revocation does not wait for the DataNodes that a recovery has declared dead", async () => {
+  const map = () => ({ ...OWN, nodes: nodes.map((node) => (node.number === 1 ? node : { ...node, standing: Standing.DEAD })) });
+  const newerMap = () => Promise.reject(silence);
+  expect(await confirmRevocation({ name: "a", role: "admin" }, { map, newerMap }, (node) => node === 1)).toBeUndefined();
 });

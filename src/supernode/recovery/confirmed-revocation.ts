@@ -7,6 +7,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { followNeed } from "../../core/cluster/map/generation.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { deadOf } from "../../core/cluster/map/standing.ts";
 import { votersOf } from "../../core/cluster/map/supernodes.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Account } from "../../core/wire/messages.ts";
@@ -26,7 +27,10 @@ export async function confirmRevocation(
   const sets = distinctSets(map);
   if (role === "datanode" || role === "newcomer" || map.nodes.length < 2 || sets.length === 0) return;
   if (votersOf(map).some((voters) => voters.length > 1)) return;
-  const unheard = new Set(map.nodes.map(({ number }) => number).filter((number) => !hasSentHeartbeat(number)));
+  const dead = deadOf(map); // these never return (P18)
+  const unheard = new Set(
+    map.nodes.map(({ number }) => number).filter((number) => !dead.has(number) && !hasSentHeartbeat(number)),
+  );
   const isConfirmed = (): boolean => sets.some((set) => set.nodes.filter((node) => unheard.has(node)).length < followNeed(set));
   if (isConfirmed()) return;
   // Just after a start, the first heartbeats are still to come.
