@@ -1,7 +1,7 @@
 /**
  * Notices at a start that chunk files are gone, as after a partial restore, or if a disk that was mounted at `chunks` is missing.
- * The index still lists them, so only the next scrub would find out. This looks for the first chunk and the first shard of each of
- * the 256 folders. If one is missing, a scrub begins at once, and has all missing files fetched again.
+ * The index still lists them, so only the next scrub would find out. This looks for the first chunk and the first shard of each
+ * of the 256 folders. If one is missing, a scrub begins at once, and has all missing files fetched again.
  */
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { Worker } from "../../core/workers/worker.ts";

@@ -31,8 +31,8 @@ export function bytesOnDisk(usage: DiskUsage, logicalBytes: number): number {
 }
 
 /**
- * Automatic purging begins when less than this can be written (P60). It keeps a disk clear of the warnings about low space, unless
- * that would take more than a quarter of it.
+ * Automatic purging begins when less than this can be written (P60). It keeps a disk clear of the warnings about low space,
+ * unless that would take more than a quarter of it.
  */
 export function purgeBelowBytes(usableBytes: number): number {
   return Math.max(usableBytes / 8, Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES));

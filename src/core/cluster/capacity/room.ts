@@ -92,8 +92,8 @@ export function shareBytesOf(map: ClusterMap, reports: readonly DiskReport[], nu
 }
 
 /**
- * The most that a change of the erasure code adds, for chunks of `chunkBytes` in total. Chunks of another code become copies first,
- * and new shards lie beside the copies until those are dropped.
+ * The most that a change of the erasure code adds, for chunks of `chunkBytes` in total. Chunks of another code become copies
+ * first, and new shards lie beside the copies until those are dropped.
  */
 export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes: number): Growth {
   const [from, to] = [map.storage, target.storage];

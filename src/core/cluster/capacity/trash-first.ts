@@ -3,8 +3,8 @@
  * rebalancing that no command has caused. Another copy of a live file is no reason to destroy the last copy of a deleted one,
  * unless the live file has no redundancy left. Pure.
  *
- * The map shows most commands for as long as they have work to do. For the others, such as `qdfs weights`, the leader says whether
- * the latest change of the placement was `requested`.
+ * The map shows most commands for as long as they have work to do. For the others, such as `qdfs weights`, the leader says
+ * whether the latest change of the placement was `requested`.
  */
 import type { NodeNumber } from "../../base/ids.ts";
 import { type ClusterMap, type ReplicaSet, Standing, type Stripe } from "../../wire/messages.ts";
@@ -40,8 +40,8 @@ function hasWantedQuorum({ policy }: ClusterMap, { nodes, w, r }: ReplicaSet): b
 }
 
 /**
- * The data is on `holders`, and can be read from `needed` of them. A member that is down still counts, because a mere restart must
- * not cost the trash. A holder that is not in the map was removed by a command, or stands for a damaged shard.
+ * The data is on `holders`, and can be read from `needed` of them. A member that is down still counts, because a mere restart
+ * must not cost the trash. A holder that is not in the map was removed by a command, or stands for a damaged shard.
  */
 function mayWait({ nodes }: ClusterMap, holders: readonly NodeNumber[], needed: number, requested: boolean): boolean {
   const standings = holders.map((holder) => {
