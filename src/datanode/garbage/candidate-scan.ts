@@ -21,7 +21,9 @@ import { FILES_AT_ONCE, UNKNOWN_HEAD_BYTES } from "./file-window.ts";
 import { positionOf, type VersionKind } from "./trash-index.ts";
 
 /** A scan of the indexes ends with this many usable candidates, or with fewer that have this many chunks, or took this long. */
-export const ENOUGH = { count: 256, inodes: 8_192, ms: 2_000 };
+export const ENOUGH = { count: 256, inodes: 1_024, ms: 2_000 };
+/** The size of the heads that are examined before the scan checks whether it has enough. */
+const PORTION_BYTES = MIB / 8;
 /** A scan returns at most this many of the oldest candidates. The next scan finds the others. */
 export const CANDIDATES_MAX = 8_192;
 /** How long a scan waits for indexes that are being built. */
@@ -181,7 +183,7 @@ function* portionsOf(entries: readonly Replaced[]): Generator<readonly Replaced[
   let [from, sizeBytes] = [0, 0];
   for (const [at, { headBytes }] of entries.entries()) {
     sizeBytes += headBytes;
-    if (at + 1 - from < FILES_AT_ONCE.count && sizeBytes < FILES_AT_ONCE.weight && at + 1 < entries.length) continue;
+    if (at + 1 - from < FILES_AT_ONCE.count && sizeBytes < PORTION_BYTES && at + 1 < entries.length) continue;
     yield entries.slice(from, at + 1);
     [from, sizeBytes] = [at + 1, 0];
   }

@@ -147,11 +147,12 @@ export class FileCandidates {
 
   async #storedChunksOf(head: Head): Promise<readonly StoredChunk[]> {
     const inCurrent = await this.#worker.slice.run(() => namedIn(headAlone(head.current)));
+    const hasShards = this.#parts.store.shardUsage().shards > 0;
     const found = new Map<ChunkId, StoredChunk>();
     for (const { chunk } of head.history.values().flatMap(chunksOf)) {
       while (this.#worker.slice.isOver()) await this.#worker.yieldIfDue();
       if (found.has(chunk) || inCurrent(chunk) !== undefined || this.#shared.get(chunk) === null) continue;
-      const stored = this.#lookUp(chunk);
+      const stored = this.#lookUp(chunk, hasShards);
       if (stored.files.length > 0) found.set(chunk, stored);
     }
     const sharded = [...found.values()].filter(({ owners }) => owners.length === 0);
@@ -163,12 +164,12 @@ export class FileCandidates {
   }
 
   /** The owners are left empty unless the chunk has a copy here. */
-  #lookUp(chunk: ChunkId): StoredChunk {
+  #lookUp(chunk: ChunkId, hasShards: boolean): StoredChunk {
     const { chunks, maps, store } = this.#parts;
     const rows = roleForChunk(maps.map, maps.self, chunk) !== "none" && chunks.hasCopy(chunk) ? store.rowsOfChunk(chunk) : [];
     const files = rows.slice(0, 1).map(({ sizeBytes }) => ({ name: chunk, sizeBytes }));
     for (
-      let [next] = store.shardsAfter(`${chunk}-`, 1);
+      let [next] = hasShards ? store.shardsAfter(`${chunk}-`, 1) : [];
       next && chunkOfShard(next.shard) === chunk;
       [next] = store.shardsAfter(next.shard, 1)
     )
