@@ -1,4 +1,4 @@
-/** Runs one scenario in a process of its own, so that the memory and the I/O are its alone. It prints a line of JSON for each row. */
+/** Runs one scenario in its own process, whose memory and I/O are measured. It prints a line of JSON for each row. */
 import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { collectGarbageNear } from "../../../src/cli/process/memory-watch.ts";
 import { setProcessMemory } from "../../../src/core/base/memory/memory-budget.ts";

@@ -1,8 +1,8 @@
 /** Real servers on copies of a fabricated disk. They share one thread, and exchange their encoded messages in memory. */
-import { copyFileSync, mkdirSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { endProcess } from "../../../src/adapters/runtime/runtime.ts";
-import { DiskChunkFiles } from "../../../src/adapters/storage/datanode/chunk-files.ts";
+import { chunkPath, DiskChunkFiles } from "../../../src/adapters/storage/datanode/chunk-files.ts";
 import { MemoryEventStore, MemoryMapStore } from "../../../src/adapters/storage/memory/memory-super-store.ts";
 import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/catalogue-store.ts";
 import { MemoryBulkClient } from "../../../src/adapters/transport/memory/bulk.ts";
@@ -68,7 +68,7 @@ export class AgedCluster {
       keepVersions: KEEP_VERSIONS_DEFAULT,
     };
     const map = firstMap(
-      { n, w, r: w, nodes: n, partitions: PARTITIONS, ...sizes, changingMax: 0, repairedBy: "both" },
+      { n, w, r: policy.r ?? w, nodes: n, partitions: PARTITIONS, ...sizes, changingMax: 0, repairedBy: "both" },
       SUPERNODE,
     );
     this.#setup = setup;
@@ -95,7 +95,8 @@ export class AgedCluster {
     if (!shape.hasFiles) {
       files.blob = (chunk) => new Blob([contentOf(chunk)]);
       files.read = async (chunk) => contentOf(chunk);
-      files.remove = async () => {};
+      const { remove } = files;
+      files.remove = async (chunk) => (existsSync(chunkPath(directory, chunk)) ? await remove(chunk) : undefined);
     }
     return { number, directory, store, files };
   }

@@ -24,7 +24,7 @@ const USAGE = `npm run bench:aged -- [OPTIONS]
   --row NAME,…      ${ROWS.join(", ")}
   --memory SIZE     the budget of \`qdfs server\`, of which the benchmark gets a DataNode's share
   --limit DURATION  the CPU time after which a row fails (default: 10m)
-  --scale-cache     scales SQLite's page cache with the store, so that the smaller store does not fit into it either
+  --scale-cache     gives the smaller stores a tenth of SQLite's page cache, so that the same share of them fits
   --keep DIR        keeps the fabricated stores there, and uses them again
   --profile DIR     writes a CPU profile of each scenario there
   --logs            prints the logs of the servers
@@ -116,7 +116,7 @@ class Benchmark {
     const shape = shapeOf(store, scale, scenario.needsFiles ?? false);
     const name = `${store}-${shape.keys}x${shape.parts}${shape.hasFiles ? "-files" : ""}`;
     const original = resolve(this.#options.keep ?? this.#scratch, name);
-    const cacheFactor = this.#options.scalesCache ? scale : 1;
+    const cacheFactor = this.#options.scalesCache ? scale / this.#options.scale : 1;
     const job = { ...this.#options, cacheFactor, shape, original, directory: join(this.#scratch, "run"), lastRow };
     if (!existsSync(join(original, "catalogue.db"))) {
       rmSync(original, { recursive: true, force: true });

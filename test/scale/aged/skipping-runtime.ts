@@ -1,5 +1,5 @@
 /**
- * A runtime whose clock advances with the CPU time of its thread, and skips every wait in which nothing happens. Workers therefore
+ * A runtime whose clock advances with the CPU time of its thread, and skips all idle waits. Workers therefore
  * yield as they do on a real server, while rate limits and waiting periods cost no time. Other load on the machine causes no
  * timeouts.
  */

@@ -5,6 +5,7 @@ import { Workers } from "../../../src/core/workers/workers.ts";
 /** These workers go through the store without being asked. All others are always on. */
 export const ROUTINE_WORKERS: readonly string[] = [
   "scrub",
+  "lost-marks",
   "anti-entropy",
   "unowned-data",
   "tombstone-collector",

@@ -10,7 +10,7 @@ import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { BUCKET, countKeys } from "../fabricate.ts";
 import { chunksOn, type Scenario, type Trial } from "../trial.ts";
 
-/** Waiting periods are this short, because the heartbeats of an hour would cost the same at both sizes, and flatter the ratios. */
+/** Waiting periods are short, because an hour of heartbeats would cost the same at both sizes, and flatter the ratios. */
 const WAIT_MS = 10_000;
 
 async function changeBucket({ runtime }: Trial, client: Client, change: Partial<BucketSettings>): Promise<void> {

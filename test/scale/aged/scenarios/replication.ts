@@ -1,12 +1,16 @@
 /** Verifying, repairing, moving and encoding the copies of a store. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { chunkPath } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
+import { NODE_MIGRATIONS } from "../../../../src/adapters/storage/datanode/node-schema.ts";
+import { Database } from "../../../../src/adapters/storage/sqlite/sqlite.ts";
 import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { replicasOf } from "../../../../src/core/cluster/map/map.ts";
 import { LEFT_PARTITION_MS } from "../../../../src/core/limits.ts";
 import { headCodec } from "../../../../src/core/wire/codec.ts";
 import { chunksOf } from "../../../../src/core/wire/extents.ts";
+import type { OwnedChunk } from "../../../../src/core/wire/owned-chunk.ts";
 import type { SuperNode } from "../../../../src/supernode/supernode.ts";
 import type { Disk } from "../cluster.ts";
 import { NO_WRITES, PART_BYTES, pathOf, type Shape } from "../fabricate.ts";
@@ -61,6 +65,31 @@ const antiEntropy: Scenario = {
   },
 };
 
+/** One of two replicas does not know that its last ten values are chosen, as after a crash. */
+const lostMarks: Scenario = {
+  rows: ["lost-marks"],
+  replicas: 2,
+  policy: { r: 1 },
+  async run(trial) {
+    const { cluster, shape } = trial;
+    const paths = Array.from({ length: 10 }, (_, index) => pathOf(shape, shape.keys - 1 - index));
+    const copied = await trial.replica(2);
+    copied.store.close();
+    const database = Database.open(join(copied.directory, "node.db"), { synchronous: "NORMAL", migrations: NODE_MIGRATIONS });
+    database.prepare("REPLACE INTO meta VALUES ('chosen', ?)").run(String(shape.keys - paths.length));
+    database.close();
+    const [other, disk] = [await trial.replica(1), cluster.openDisk(2)];
+    await cluster.startSuperNode(cluster.copyCatalogue());
+    for (const one of [other, disk]) await cluster.startDataNode(one);
+    const marked = (): number => paths.filter((path) => disk.store.register(path).chosen).length;
+    equal(marked(), 0);
+    await trial.measure("lost-marks", () => {
+      trial.workers.turnOn("lost-marks");
+      return trial.reach(paths.length, "values marked", marked);
+    });
+  },
+};
+
 const scrub: Scenario = {
   rows: ["scrub"],
   needsFiles: true,
@@ -84,12 +113,14 @@ const repair: Scenario = {
   needsFiles: true,
   replicas: 2,
   async run(trial) {
-    const { client, disk } = await trial.start();
-    const lost = everyNthPath(trial.shape, 10).flatMap((owner) =>
-      Array.from(chunksOf(headCodec.decode(disk.store.register(owner).head).current), ({ chunk }) => ({ chunk, owner })),
-    );
+    let lost: readonly OwnedChunk[] = [];
+    const { client, disk } = await trial.start(({ store }) => {
+      lost = everyNthPath(trial.shape, 10).flatMap((owner) =>
+        Array.from(chunksOf(headCodec.decode(store.register(owner).head).current), ({ chunk }) => ({ chunk, owner })),
+      );
+      return store.commit({ ...NO_WRITES, droppedChunks: lost.filter((_, index) => index % 2 === 0) });
+    });
     for (const { chunk } of lost) rmSync(chunkPath(disk.directory, chunk));
-    await disk.store.commit({ ...NO_WRITES, droppedChunks: lost.filter((_, index) => index % 2 === 0) });
     await trial.measure("chunk-repair", async () => {
       await client.scrub(disk.number, { start: true });
       trial.workers.turnOnLast("scrub");
@@ -202,4 +233,14 @@ const erasureCode: Scenario = {
   },
 };
 
-export const REPLICATION: readonly Scenario[] = [catchUp, antiEntropy, scrub, repair, rebuild, inventory, unowned, erasureCode];
+export const REPLICATION: readonly Scenario[] = [
+  catchUp,
+  antiEntropy,
+  lostMarks,
+  scrub,
+  repair,
+  rebuild,
+  inventory,
+  unowned,
+  erasureCode,
+];
