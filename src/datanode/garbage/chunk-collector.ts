@@ -103,6 +103,8 @@ export class ChunkCollector implements Collector {
     });
     parts.chunks.onConfirm(({ upload, path, stripes }) => {
       if (stripes) return; // repair and rebalancing ask for stripes, even while the put is under way
+      // The time for which a running put has looked like garbage must not count when its version is dropped.
+      if (this.recentPuts.of(keyFor(upload, path))?.stage === "uploading") this.watch.forget(path, upload);
       this.recentPuts.note(keyFor(upload, path), "confirmed");
       parts.unfinishedPuts.delete(upload);
     });

@@ -120,7 +120,7 @@ export class OrphanWatch {
     }
   }
 
-  /** Stops watching an upload, because a chunk of it has arrived, or because its orphans have been collected. */
+  /** Stops watching an upload, because its put has made progress, or because its orphans have been collected. */
   forget(owner: Path, upload: string): void {
     this.#list.set(owner, upload, undefined);
   }

@@ -7,6 +7,7 @@ import { ChunkCollector } from "../../../src/datanode/garbage/chunk-collector.ts
 import { RELEASE_MEMORY } from "../../../src/datanode/garbage/chunk-release.ts";
 import { ORPHAN_MEMORY } from "../../../src/datanode/garbage/orphan-list.ts";
 import { SCAN_SCHEDULE } from "../../../src/datanode/garbage/orphan-watch.ts";
+import { RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
 import { SCAN_MEMORY } from "../../../src/datanode/garbage/suspect-scan.ts";
 import { TOMBSTONE_MEMORY } from "../../../src/datanode/garbage/tombstone-collector.ts";
 import { Peers } from "../../../src/datanode/membership/peers.ts";
@@ -149,6 +150,7 @@ test("the hints of an earlier process shorten no waiting period, and delete no n
 test("a replaced version stays for a whole hour, although a scan has seen its chunks during the upload", async () => {
   using _scans = override(SCAN_SCHEDULE, RARE_SCANS);
   const { slowPut, put, until, skip, chunkFiles, collectAfter } = await start();
+  using _forgotten = spyOn(RecentPuts.prototype, "of").mockReturnValue(undefined); // as after a restart during the put
   const upload = slowPut("/f");
   await collectAfter(0);
   await upload.finish();
@@ -208,4 +210,23 @@ test("the doctor names a collector that stays behind, but not one whose garbage 
   }
   await collectAfter(0);
   expect(await findings()).toEqual([]);
+});
+
+test("a replaced version keeps its grace for downloads, although a scan has seen its upload an hour ago", async () => {
+  using _scans = override(SCAN_SCHEDULE, RARE_SCANS);
+  const { cluster, set, slowPut, put, until, run, chunkFiles, collectAfter } = await start();
+  const { runtime } = cluster;
+  await until(set("/b", { hasNoTrash: true }));
+  const upload = slowPut("/b/f");
+  await run("chunk-collector");
+  const dueMs = runtime.clock.monotonicMs() + HOUR_MS;
+  await upload.finish();
+  await collectAfter(58 * MINUTE_MS);
+  runtime.skip(dueMs - runtime.clock.monotonicMs() - 5_000);
+  await until(put("/b/f"));
+  runtime.advance(6_000);
+  await run("chunk-collector");
+  expect(chunkFiles()).toHaveLength(1);
+  runtime.advance(25_000);
+  expect(chunkFiles()).toEqual([]);
 });
