@@ -79,6 +79,7 @@ export class LifecycleCollector {
       step: async () => {
         if (this.#schedule.hasWorkLeft || parts.workers.maintenance.allowsRoundAfter(this.#roundBeganMs))
           await rounds.measure(() => this.round().then(() => true));
+        else rounds.setBehind(false); // however long the last round took, nothing is due now
       },
       overdueMs: () => rounds.overdueMs,
       intervalMs: () => roundIntervalMs(DAY_MS),
@@ -89,16 +90,18 @@ export class LifecycleCollector {
   }
 
   async round(): Promise<void> {
-    const { maps, runtime, store } = this.#parts;
+    const { maps, noTrash, runtime, store } = this.#parts;
     if (!hasFeature(maps.map, "versioning")) return;
     this.#roundBeganMs = runtime.clock.monotonicMs();
+    const withoutTrash = new Set<Path>();
     try {
       await inParallel(
-        this.#files(),
+        this.#files(withoutTrash),
         FILES_AT_ONCE,
         ({ path }) => headBytesOf(store, path),
         ({ path, settings }) => this.#examine(path, settings),
       );
+      for (const bucket of withoutTrash) await noTrash.eraseInternalTombstones(bucket);
     } catch (error) {
       this.worker.recordOrThrow(error);
       this.#schedule.reset();
@@ -106,13 +109,15 @@ export class LifecycleCollector {
     this.#backlog = { last: this.#backlog.now, now: 0, isRoundLong: false };
   }
 
-  /** The files of this round whose heads have to be read. */
-  async *#files(): AsyncGenerator<{ readonly path: Path; readonly settings: Settings }, undefined> {
+  /** The files of this round whose heads have to be read. Adds their buckets to `withoutTrash` if they have none. */
+  async *#files(withoutTrash: Set<Path>): AsyncGenerator<{ readonly path: Path; readonly settings: Settings }, undefined> {
     const { coordinator, maps } = this.#parts;
     for await (const path of this.#schedule.round()) {
       await this.worker.yieldIfDue();
       const settings = this.worker.isStopped ? undefined : await coordinator.buckets.of(fileOf(path));
       if (this.worker.isStopped) return;
+      const bucket = settings?.hasNoTrash ? bucketOf(fileOf(path)) : undefined;
+      if (bucket !== undefined) withoutTrash.add(bucket);
       if (settings === undefined) this.#retrySoon(path);
       else if (settings.hasNoTrash || (maps.isHome(path) && mayApply(settings, keyOf(path)))) yield { path, settings };
     }

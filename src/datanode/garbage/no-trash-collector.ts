@@ -4,7 +4,7 @@
  * it did not know the settings, or has an older version of qdfs. Whatever fails here, or does not fit into the queue, is
  * found by the next round of lifecycle-collector.ts.
  */
-import type { Path } from "../../core/base/ids.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import { newestArchived } from "../../core/register/archived.ts";
 import type { Workers } from "../../core/workers/workers.ts";
@@ -59,17 +59,25 @@ export class NoTrashCollector {
     return this.#purge(path, "alone");
   }
 
+  /** Erases the tombstones that finished uploads and their parts have left in the bucket. */
+  eraseInternalTombstones(bucket: Path): Promise<void> {
+    return this.#purgeOf(`${bucket}/`, "below", this.#parts.runtime.clock.wallMs()).internalTombstones(this.#absentNodes());
+  }
+
   async #purge(prefix: Path, reach: "below" | "alone"): Promise<void> {
-    const { maps, peers, runtime } = this.#parts;
-    const scope = { prefix, trash: true, versions: true, uploads: false, versioned: [], dryRun: false };
-    const purgeOf = (beforeMs: number) =>
-      new Purge(this.#parts, { ...scope, beforeMs }, () => this.#queue.worker.isStopped, {
-        isAutomatic: true,
-        isOneFile: reach === "alone",
-      });
-    const absent = maps.map.nodes.map(({ number }) => number).filter((node) => peers.doubtful(node));
-    const nowMs = runtime.clock.wallMs();
-    await purgeOf(nowMs).heads(absent);
-    await purgeOf(nowMs - TOMBSTONE_KEPT_MS).tombstones(absent);
+    const absent = this.#absentNodes();
+    const nowMs = this.#parts.runtime.clock.wallMs();
+    await this.#purgeOf(prefix, reach, nowMs).heads(absent);
+    await this.#purgeOf(prefix, reach, nowMs - TOMBSTONE_KEPT_MS).tombstones(absent);
+  }
+
+  #purgeOf(prefix: Path, reach: "below" | "alone", beforeMs: number): Purge {
+    const scope = { prefix, trash: true, versions: true, uploads: false, versioned: [], dryRun: false, beforeMs };
+    return new Purge(this.#parts, scope, () => this.#queue.worker.isStopped, { isAutomatic: true, isOneFile: reach === "alone" });
+  }
+
+  #absentNodes(): NodeNumber[] {
+    const { maps, peers } = this.#parts;
+    return maps.map.nodes.map(({ number }) => number).filter((node) => peers.doubtful(node));
   }
 }

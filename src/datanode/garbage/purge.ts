@@ -217,9 +217,13 @@ export class Purge {
 
   async tombstones(absent: readonly NodeNumber[]): Promise<void> {
     if (this.#scope.dryRun) return;
-    const erase = (name: Path, head: Head) => this.#erase(name, head, absent);
-    await this.#eachHead(this.#files(absent), absent, erase);
-    if (!this.#isOneFile) await this.#eachHead(this.#internal(["upload", "multipart", "part", "version"]), absent, erase);
+    await this.#eachHead(this.#files(absent), absent, (name, head) => this.#erase(name, head, absent));
+    if (!this.#isOneFile) await this.internalTombstones(absent);
+  }
+
+  async internalTombstones(absent: readonly NodeNumber[]): Promise<void> {
+    const names = this.#internal(["upload", "multipart", "part", "version"]);
+    await this.#eachHead(names, absent, (name, head) => this.#erase(name, head, absent));
   }
 
   async #erase(name: Path, seen: Head, absent: readonly NodeNumber[]): Promise<void> {

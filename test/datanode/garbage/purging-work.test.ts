@@ -3,18 +3,21 @@
 import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { uploadName } from "../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
+import { workerFindings } from "../../../src/core/doctor/workers.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { ENOUGH } from "../../../src/datanode/garbage/candidate-scan.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
 import { FileCandidates } from "../../../src/datanode/garbage/file-candidates.ts";
 import { FILES_AT_ONCE } from "../../../src/datanode/garbage/file-window.ts";
+import { LifecycleCollector } from "../../../src/datanode/garbage/lifecycle-collector.ts";
 import { DUE_BYTES_MAX, LifecycleSchedule } from "../../../src/datanode/garbage/lifecycle-schedule.ts";
 import { NoTrashCollector } from "../../../src/datanode/garbage/no-trash-collector.ts";
 import { TrashIndex } from "../../../src/datanode/garbage/trash-index.ts";
 import { LONG } from "../../support/long.ts";
-import { answerInstead, collectingCluster, HOUR_MS, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
+import { answerInstead, collectingCluster, HOUR_MS, interrupt, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
 
 /** Their order is the opposite of the alphabet's. */
 const namesIn = (directory: string, count: number) => Array.from({ length: count }, (_, at) => `${directory}/${999 - at}`);
@@ -242,4 +245,30 @@ test.each([true, false])("a stray file costs a request only for the head that na
   await run("stray-collector");
   expect(new Set(call.mock.calls.flatMap(([, , { read }]) => read?.path ?? []))).toEqual(new Set(["/z"]));
   expect([chunkFiles().length, disk.chunksAfter("", 9).length]).toEqual([1, 1]);
+});
+
+test("without a trash, the tombstones of finished uploads go in the next round, and open uploads stay", async () => {
+  const { cluster, until, put, putAndDelete, run } = await bucketWith({ hasNoTrash: true });
+  cluster.runtime.advance(16_000); // the first sweep is over
+  const [finished, open] = ["0", "1"].map((digit) => uploadName("/b/f", digit.repeat(16)));
+  await until(Promise.all([putAndDelete(finished), put(open), put("/b/f")]));
+  await run("lifecycle");
+  expect(cluster.disk(1).store.pathsAfter("upload ", 9)).toEqual([open]);
+});
+
+test("a long pass of an idle store does not leave the lifecycle worker behind for the rest of the day", async () => {
+  const { cluster, client, until, skip, wake } = await collectingCluster();
+  const findingsAfter = async (spanMs: number) => {
+    skip(spanMs);
+    return workerFindings({ status: await until(client.status({ workers: true })) });
+  };
+  skip(DAY_MS - (cluster.runtime.clock.wallMs() % DAY_MS));
+  const pass = Promise.withResolvers();
+  using _ = interrupt(LifecycleCollector, "round", () => pass.promise);
+  wake("lifecycle");
+  expect(await findingsAfter(7 * HOUR_MS)).toHaveLength(1);
+  pass.resolve();
+  skip(0);
+  wake("lifecycle");
+  expect(await findingsAfter(HOUR_MS)).toEqual([]);
 });
