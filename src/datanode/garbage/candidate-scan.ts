@@ -12,7 +12,8 @@ import { isInternalName } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { CONTROL_CALL_MS, MIB, SHARDS_ASKED_MAX } from "../../core/limits.ts";
-import type { Replaced, ReplacedPage } from "../../core/wire/messages.ts";
+import { roleIn } from "../../core/register/holdings.ts";
+import type { Configuration, Replaced, ReplacedPage } from "../../core/wire/messages.ts";
 import { chunkOfShard } from "../../core/wire/stripe.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { chunkPages, pathPages, shardPages } from "../replica/store-pages.ts";
@@ -45,6 +46,8 @@ export class CandidateScan {
   #found = new Map<string, Candidate>();
   /** The state of the indexes. A stale one lacks the latest changes. */
   #indexes: "current" | "stale" | "missing" = "current";
+  /** The DataNodes whose index was still being built when they were last asked. */
+  readonly #building = new Set<NodeNumber>();
   #hasGaps = false;
   /** Versions that were replaced after this time are left for the next scan. */
   throughMs = Number.POSITIVE_INFINITY;
@@ -110,12 +113,12 @@ export class CandidateScan {
   }
 
   async #pagesAfter(after: Replaced): Promise<readonly ReplacedPage[]> {
-    const { maps, peers } = this.#parts;
-    const nodes = this.#kind === "inline" ? [maps.self] : maps.map.nodes.map(({ number }) => number);
-    const pages = new Map<NodeNumber, ReplacedPage | undefined>();
-    const ask = async (node: NodeNumber): Promise<void> => void pages.set(node, await this.#pageAt(node, after));
-    await Promise.all(nodes.filter((node) => !peers.doubtful(node)).map((node) => ask(node).catch(ignoreFailure)));
-    for (const replicas of this.#kind === "inline" ? [nodes] : maps.map.partitions.map(replicasOf)) {
+    const { maps } = this.#parts;
+    // The index of a joining replica lacks the files that have not been copied yet.
+    const servingIn = (one: Configuration): NodeNumber[] => replicasOf(one).filter((node) => roleIn(one, node) === "serving");
+    const sets = this.#kind === "inline" ? [[maps.self]] : maps.map.partitions.map(servingIn);
+    const pages = await this.#askReplicas(sets, after);
+    for (const replicas of sets) {
       if (replicas.some((node) => pages.get(node) !== undefined)) continue;
       if (replicas.some((node) => pages.has(node))) this.#indexes = "missing";
       else this.#hasGaps = true;
@@ -125,18 +128,36 @@ export class CandidateScan {
     return answers;
   }
 
+  /**
+   * The page of each DataNode that answers, or undefined if it has no index. It waits for an index that is being built only if
+   * one of its sets of replicas has no other.
+   */
+  async #askReplicas(sets: readonly NodeNumber[][], after: Replaced): Promise<Map<NodeNumber, ReplacedPage | undefined>> {
+    const { maps, peers, runtime } = this.#parts;
+    const untilMs = runtime.clock.monotonicMs() + BUILD_WAIT_MS;
+    const pages = new Map<NodeNumber, ReplacedPage | undefined>();
+    const ask = async (node: NodeNumber): Promise<void> => {
+      this.#building.delete(node);
+      pages.delete(node);
+      const page = await this.#pageAt(node, after);
+      const isBuilding = page?.hasMore === true && page.entries.length === 0;
+      if (isBuilding) this.#building.add(node);
+      pages.set(node, isBuilding ? undefined : page);
+    };
+    let nodes = sets.flat().filter((node) => !peers.doubtful(node) && !this.#building.has(node));
+    do {
+      await Promise.all([...new Set(nodes)].map((node) => ask(node).catch(ignoreFailure)));
+      const uncovered = sets.filter((replicas) => replicas.every((node) => pages.get(node) === undefined));
+      nodes = uncovered.flat().filter((node) => this.#building.has(node));
+    } while (nodes.length > 0 && runtime.clock.monotonicMs() < untilMs && maps.map.policy.autoPurge && !this.#worker.isStopped);
+    return pages;
+  }
+
   /** Undefined if the DataNode has no index. @throws QdfsError if it does not answer */
   async #pageAt(node: NodeNumber, replacedAfter: Replaced): Promise<ReplacedPage | undefined> {
-    const { maps, peers, runtime, trashIndex } = this.#parts;
-    const untilMs = runtime.clock.monotonicMs() + BUILD_WAIT_MS;
-    while (runtime.clock.monotonicMs() < untilMs && maps.map.policy.autoPurge && !this.#worker.isStopped) {
-      const page =
-        node === maps.self
-          ? await trashIndex.page(this.#kind, replacedAfter)
-          : (await peers.call(node, 0, { reclaim: { replacedAfter } }, CONTROL_CALL_MS)).reclaimed?.replaced;
-      if (!page?.hasMore || page.entries.length > 0) return page ?? undefined;
-    }
-    return undefined;
+    const { maps, peers, trashIndex } = this.#parts;
+    if (node === maps.self) return await trashIndex.page(this.#kind, replacedAfter);
+    return (await peers.call(node, 0, { reclaim: { replacedAfter } }, CONTROL_CALL_MS)).reclaimed?.replaced ?? undefined;
   }
 
   /** The files that have bytes on this disk, many of them repeatedly. */

@@ -2,6 +2,7 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { uploadName } from "../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
@@ -271,4 +272,24 @@ test("a long pass of an idle store does not leave the lifecycle worker behind fo
   skip(0);
   wake("lifecycle");
   expect(await findingsAfter(HOUR_MS)).toEqual([]);
+});
+
+test.each([
+  ["does not wait", "another replica has one", { n: 2, w: 2 }],
+  ["waits", "its files have no other replica", { nodes: 2, partitions: 16 }],
+])("a full disk %s for an index that is being built if %s", async (what, _, shape) => {
+  const { cluster, trash, skip, fill, purgedOf } = await purgingCluster(shape);
+  const deleted = namesIn("/b", 12);
+  await trash(deleted);
+  skip(MINUTE_MS);
+  {
+    const building = { reclaimed: { replaced: { entries: [], hasMore: true, isStale: true } } };
+    using _peer = answerInstead(
+      ({ reclaim }) => reclaim?.replacedAfter && sleep(cluster.runtime.timers, 1_000).then(() => building),
+    );
+    fill();
+    expect((await purgedOf(deleted)).length === 0).toBe(what === "waits");
+  }
+  cluster.runtime.advance(3_000);
+  expect(await purgedOf(deleted)).not.toEqual([]);
 });
