@@ -280,8 +280,8 @@ export interface NodeStore {
   /** At most `limit` hints, in the order of the UTF-8 bytes of their keys. An empty result means the end. */
   hintsAfter(after: string, limit: number): readonly Hint[];
   cursor(diskId: string): number;
-  /** The rows of a chunk, one for each owner. None: the chunk is not here. */
-  rowsOfChunk(chunk: ChunkId): readonly ChunkRow[];
+  /** The rows of a chunk, one for each owner, or the first `limit` of them. None: the chunk is not here. */
+  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[];
   /** The stripe of a chunk. Undefined also if it is damaged. This and the next three also show a commit that is being flushed. */
   stripeOf(chunk: ChunkId): StripeRow | undefined;
   /** At most `limit` stripes, in the order of their chunks. An empty result means the end. */

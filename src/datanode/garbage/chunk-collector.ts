@@ -129,11 +129,11 @@ export class ChunkCollector implements Collector {
     return groupByOwner(rowsIn(this.scan(isWanted)));
   }
 
-  /** The rows here of these uploads whose owner is wanted, grouped by owner. */
-  rowsOf(uploads: readonly string[], isWanted: (owner: Path) => boolean): AsyncGenerator<OwnedRows, undefined> {
-    return groupByOwner(
-      rowsOfUploads(this.#parts, this.worker.slice, uploads, (row) => isWanted(row.owner) && this.#isOurs(row)),
-    );
+  /** The rows here of these uploads that belong to one owner, or to all wanted ones, grouped by owner. */
+  rowsOf(uploads: readonly string[], wanted: Path | ((owner: Path) => boolean)): AsyncGenerator<OwnedRows, undefined> {
+    const isOne = typeof wanted === "string";
+    const isWanted = (row: ChunkRow): boolean => (isOne ? row.owner === wanted : wanted(row.owner)) && this.#isOurs(row);
+    return groupByOwner(rowsOfUploads(this.#parts, this.worker.slice, uploads, isWanted, isOne ? wanted : undefined));
   }
 
   /** Whether this node is a replica of the chunk. Data of other nodes is dropped elsewhere (unowned-data-sweep.ts). */

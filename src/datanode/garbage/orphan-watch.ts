@@ -36,6 +36,8 @@ export const SCAN_SCHEDULE = { shortMs: 60_000, restFactor: 20 };
 const PAGE_COST = 4;
 /** The approximate memory for the rows of an upload. */
 const UPLOAD_BYTES = 512;
+/** Only the first owners of a chunk look at all others, because an object may have thousands of copies. */
+const COUNTING_OWNERS = 8;
 
 export interface OrphanWatchParts {
   readonly runtime: Runtime;
@@ -50,7 +52,7 @@ export interface OrphanWatchParts {
 /** The methods of ChunkCollector that the rounds use. */
 export interface Collector {
   scan(isWanted: (owner: Path) => boolean, beforeRead: () => Promise<void>): AsyncIterator<readonly SuspectRows[], undefined>;
-  rowsOf(uploads: readonly string[], isWanted: (owner: Path) => boolean): AsyncIterable<OwnedRows>;
+  rowsOf(uploads: readonly string[], owner: Path): AsyncIterable<OwnedRows>;
   unnamedRows(group: OwnedRows): Promise<readonly ChunkRow[]>;
   collect(group: OwnedRows): Promise<void>;
   spaceOf(row: ChunkRow): number;
@@ -224,7 +226,7 @@ export class OrphanWatch {
   async #examine({ owner, uploads }: OwnedUploads): Promise<void> {
     const { chunks } = this.#parts;
     const withoutRows = new Set(uploads);
-    for await (const group of this.#collector.rowsOf(uploads, (other) => other === owner)) {
+    for await (const group of this.#collector.rowsOf(uploads, owner)) {
       const unnamed = new Set(await this.#collector.unnamedRows(group));
       await chunks.spare(group.rows.filter((row) => !unnamed.has(row)));
       const due: (readonly ChunkRow[])[] = [];
@@ -257,7 +259,10 @@ export class OrphanWatch {
 
   /** A chunk's bytes go with its last row. So it counts only if no other owner needs it, and only for one of its owners. */
   #countsFor(owner: Path, upload: string, chunk: ChunkId): boolean {
-    const others = this.#parts.store.rowsOfChunk(chunk).filter((row) => row.owner !== owner);
+    const { store } = this.#parts;
+    const first = store.rowsOfChunk(chunk, COUNTING_OWNERS);
+    if (!first.some((row) => row.owner === owner)) return false;
+    const others = (first.length < COUNTING_OWNERS ? first : store.rowsOfChunk(chunk)).filter((row) => row.owner !== owner);
     // A completed multipart upload keeps its rows until they are found, and nobody reports those.
     for (const other of others) if (isUpload(other.owner)) this.#add(other.owner, upload);
     return others.every((other) => {

@@ -1,5 +1,6 @@
 /** Reads the rows of the chunk index by upload, and groups them by owner, so that a file's head is handled once for all. */
 import type { Path } from "../../core/base/ids.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import { MIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
@@ -20,12 +21,16 @@ export interface OwnedRows {
   readonly rows: readonly ChunkRow[];
 }
 
-/** Yields the wanted rows of these uploads, as many as one time slice can read. The rows of an upload are never separated. */
+/**
+ * Yields the wanted rows of these uploads, as many as one time slice can read. The rows of an upload are never separated. With
+ * `onlyOwner`, most rows of other owners are not even read.
+ */
 export async function* rowsOfUploads(
   { store, replica }: Source,
   slice: TimeSlice,
   uploads: readonly string[],
   isWanted: (row: ChunkRow) => boolean,
+  onlyOwner?: Path,
 ): AsyncGenerator<readonly ChunkRow[], undefined> {
   const left = [...new Set(uploads)].sort().reverse();
   let rows: ChunkRow[] = [];
@@ -34,10 +39,13 @@ export async function* rowsOfUploads(
   let limit = FIRST_PAGE_ROWS;
   const read = (): void => {
     for (let upload = left.at(-1); upload !== undefined && !slice.isOver(); upload = left.at(-1)) {
-      const page = store.chunksAfter(last ? rowName(last) : upload, limit).filter((row) => uploadOf(row) === upload);
+      const page = store
+        .chunksAfter(last ? cursorAfter(last, onlyOwner) : upload, limit)
+        .filter((row) => uploadOf(row) === upload);
       rows.push(...page.filter(isWanted));
       last = page[limit - 1];
-      limit = last ? Math.min(SCAN_PAGE_MAX, 2 * limit) : FIRST_PAGE_ROWS;
+      const seeks = onlyOwner !== undefined && page.some(({ owner }) => owner !== onlyOwner);
+      limit = last && !seeks ? Math.min(SCAN_PAGE_MAX, 2 * limit) : FIRST_PAGE_ROWS;
       if (last !== undefined) continue;
       left.pop();
       if (rows.length >= SCAN_PAGE_MAX) return;
@@ -49,6 +57,14 @@ export async function* rowsOfUploads(
     yield rows;
     rows = [];
   }
+}
+
+/** The place after `last`, or, for one owner, shortly before the next row that it can have. */
+function cursorAfter(last: OwnedChunk, owner: Path | undefined): string {
+  if (owner === undefined) return rowName(last);
+  if (compareUtf8(last.owner, owner) >= 0) return last.chunk;
+  const before = [...owner].slice(0, -1).join("");
+  return rowName(compareUtf8(before, last.owner) > 0 ? { ...last, owner: before } : last);
 }
 
 /** Groups rows by their owner. An owner occurs more than once only if the rows exceed the memory for them. */

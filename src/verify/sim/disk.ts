@@ -117,7 +117,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     hint: (key) => store.hint(key),
     hintsAfter: (after, limit) => store.hintsAfter(after, limit),
     cursor: (diskId) => store.cursor(diskId),
-    rowsOfChunk: (chunk) => store.rowsOfChunk(chunk),
+    rowsOfChunk: (chunk, limit) => store.rowsOfChunk(chunk, limit),
     stripeOf: (chunk) => store.stripeOf(chunk),
     stripesAfter: (after, limit) => store.stripesAfter(after, limit),
     shardBytes: (shard) => store.shardBytes(shard),

@@ -133,6 +133,24 @@ test("overwritten files wait on disk, are all counted, and are freed in shared c
   expect(scan).toHaveBeenCalledTimes(1);
 });
 
+test("watching the copies of one object reads a few rows for each, and counts their space once", async () => {
+  const { store, until, status, collectAfter, rowCount } = await start();
+  const owners = Array.from({ length: 100 }, (_, at) => `/${at}.copy`);
+  const rowsOf = (owner: string) =>
+    [0, 1].map((index) => ({ chunk: `${"a".repeat(16)}-${index}`, owner, sizeBytes: 5, checksum: "" }));
+  await until(store.commit(writes({ chunks: owners.flatMap(rowsOf) })));
+  {
+    using pages = spyOn(store, "chunksAfter");
+    using lookUps = spyOn(store, "rowsOfChunk");
+    await collectAfter(0);
+    const rowsRead = [...pages.mock.results, ...lookUps.mock.results].flatMap(({ value }) => value).length;
+    expect(rowsRead / rowCount()).toBeLessThan(60); // two rounds, which would take 400 if each read all owners
+  }
+  expect((await status()).garbage).toMatchObject({ orphanChunks: 2, orphanBytes: 10 });
+  await collectAfter(HOUR_MS);
+  expect(rowCount()).toBe(0);
+});
+
 test("the hints of an earlier process shorten no waiting period, and delete no named chunk", async () => {
   const { cluster, putAll, store, until, status, chunkFiles } = await start();
   await putAll();

@@ -16,8 +16,9 @@ export class ChunkIndex {
     this.#stripes = stripes;
   }
 
-  rowsOf(chunk: ChunkId): readonly ChunkRow[] {
-    return this.#sql.rowsOfChunk.rows(chunk).map(([owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
+  rowsOf(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
+    const rows = limit === undefined ? this.#sql.rowsOfChunk.rows(chunk) : this.#sql.firstRowsOfChunk.rows(chunk, limit);
+    return rows.map(([owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
   }
 
   after(after: string, limit: number): readonly ChunkRow[] {

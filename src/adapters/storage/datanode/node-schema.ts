@@ -118,6 +118,9 @@ export function nodeStatements(database: Database) {
       "SELECT chunk, owner, size, checksum FROM chunks WHERE (chunk, owner) > (?, ?) ORDER BY chunk, owner LIMIT ?",
     ),
     rowsOfChunk: database.prepare<[string, number, string]>("SELECT owner, size, checksum FROM chunks WHERE chunk = ?"),
+    firstRowsOfChunk: database.prepare<[string, number, string]>(
+      "SELECT owner, size, checksum FROM chunks WHERE chunk = ? LIMIT ?",
+    ),
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
     chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM chunks WHERE chunk = ?"),

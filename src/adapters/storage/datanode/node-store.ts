@@ -447,8 +447,8 @@ export class SqliteNodeStore implements NodeStore {
     return this.#meta.cursor(diskId);
   }
 
-  rowsOfChunk(chunk: ChunkId): readonly ChunkRow[] {
-    const rows = this.#database.reading(() => this.#chunks.rowsOf(chunk));
+  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
+    const rows = this.#database.reading(() => this.#chunks.rowsOf(chunk, limit));
     const coming = this.#committing?.newChunks;
     return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
   }

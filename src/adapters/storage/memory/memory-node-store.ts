@@ -263,9 +263,9 @@ export class MemoryNodeStore implements NodeStore {
     return this.#cursors.now.get(diskId) ?? 0;
   }
 
-  rowsOfChunk(chunk: ChunkId): readonly ChunkRow[] {
+  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
     const coming = this.#flushing?.writes.chunks.filter((row) => row.chunk === chunk) ?? [];
-    return (this.#chunks.now.get(chunk) ?? []).filter(({ owner }) => !coming.some((row) => row.owner === owner));
+    return (this.#chunks.now.get(chunk) ?? []).slice(0, limit).filter(({ owner }) => !coming.some((row) => row.owner === owner));
   }
 
   stripeOf(chunk: ChunkId): StripeRow | undefined {
