@@ -50,7 +50,7 @@ for (const count of [2, 4])
       const expectWritable = async (): Promise<void> => {
         const put = () => statusOf(s3.presign("PUT", `/${BUCKET}/probe`), { method: "PUT", body: bytesOf(300_000, 1) });
         await until(async () => (await put()) === 200, "the store takes writes");
-        await objects.putSome(machine);
+        for (const sizeBytes of [900, 300_000]) expect(await objects.putIfRoom(machine, 1, sizeBytes)).toBe(true);
       };
       const expectService = async (): Promise<void> => {
         await store.expectReadable();
