@@ -155,6 +155,7 @@ export class ClusterTasks {
     const isLate = deadline(this.#options.runtime.clock, FURTHER_MS);
     while ((this.#rounds < this.#awaitedRounds || servers.isChangingSuperNodes) && !this.#isStopped) {
       if (isLate()) throw new QdfsError("CLUSTER_WAITING", "its SuperNodes are still changing; see its log");
+      if (servers.isChangingSuperNodes) this.#awaitedRounds = this.#rounds + 2; // one change can make another possible
       await Bun.sleep(POLL_MS / 5);
     }
   }
