@@ -7,6 +7,7 @@ import { diagnose } from "../../src/core/doctor/diagnose.ts";
 import { formatRebalance, nodeColumns, nodeRow } from "../../src/core/views/cluster.ts";
 import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
+import { planOf } from "../../src/supernode/rebalancing/live-quorum.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../support/long.ts";
@@ -177,6 +178,17 @@ test("the table of DataNodes and the plan of a drain count a large file where it
   expect(rows.map(cell)).toEqual(held.map((bytes) => formatSize(bytes)));
   for (const [index, bytes] of held.entries())
     expect((await leave(index + 1, LeaveStep.DRAIN, true)).sizeBytes / bytes).toBeWithin(0.75, 1.25);
+});
+
+test("the plan of a lower N counts the reading of all data, and that of a larger R does not", async () => {
+  const cluster = new MemoryCluster({ n: 2, w: 2, r: 1, nodes: 2 });
+  await cluster.client();
+  const { map } = cluster;
+  const plan = (change) => planOf({ ...map, policy: { ...map.policy, ...change } }, new Map([[0, { files: 3 }]]), 2 ** 34);
+  const [fewer, larger] = [plan({ n: 1, w: 1 }), plan({ r: 2 })];
+  expect([fewer.files, fewer.sizeBytes, larger.files]).toEqual([3, 0, 0]);
+  expect(fewer.aboutMs).toBeGreaterThan(3_600_000); // for 1 TiB
+  expect(larger.aboutMs).toBeLessThan(10_000);
 });
 
 const quorum = (w: number, r: number, dryRun = false) => ({ n: 3, w, r, name: "custom", dryRun });

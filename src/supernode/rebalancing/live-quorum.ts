@@ -13,6 +13,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { requireCodeFits } from "../../core/cluster/capacity/storage-plan.ts";
 import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/rebalance-plan.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
@@ -147,18 +148,23 @@ export function planOf(
   totals: ReadonlyMap<number, CatalogueTotals>,
   partitionBytes: number,
 ): Omit<SetQuorumReply, "before" | "after"> {
-  let [partitions, placements, files] = [0, 0, 0];
+  let [partitions, placements, files, verified] = [0, 0, 0, 0];
   const targets = new Map(movesOf(withChangesEnded(map)).map(({ partition, to }) => [partition, to]));
   for (const [partition, { sets }] of map.partitions.entries()) {
     // A partition that is changing now still has to get from its old set to the target.
     const [from, to] = [sets[0], targets.get(partition) ?? sets[1]];
     if (from === undefined || to === undefined) continue;
     partitions += 1;
-    placements += joiningIn({ number: 0, sets: [from, to] }).length;
-    if (mustCopy(from, to)) files += totals.get(partition)?.files ?? 0;
+    const change = { number: 0, sets: [from, to] };
+    const verifies = mustVerify(map, change);
+    placements += joiningIn(change).length;
+    if (verifies) verified += 1;
+    if (verifies || mustCopy(from, to)) files += totals.get(partition)?.files ?? 0;
   }
   const sizeBytes = Math.round(placements * partitionBytes);
-  return { partitions, placements, files, sizeBytes, aboutMs: typicalMs({ partitions, files, sizeBytes }) };
+  // The copies of a partition are on different disks, so reading them all takes about as long as reading one.
+  const aboutMs = typicalMs({ partitions, files, sizeBytes: sizeBytes + verified * partitionBytes });
+  return { partitions, placements, files, sizeBytes, aboutMs };
 }
 
 /** A fingerprint of the rebalancer's progress: the string changes whenever something has moved. */

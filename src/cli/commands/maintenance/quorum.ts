@@ -153,5 +153,6 @@ function formatQuorumPlan(reply: SetQuorumReply, dryRun: boolean): string {
   const looked = files === 0 ? "no files to scan" : `${formatFiles(files)} to scan`;
   const copied =
     placements === 0 ? "nothing to copy" : `${formatCopies(placements)} of partitions to create, about ${formatSize(sizeBytes)}`;
-  return `${head}; ${looked}, ${copied}; takes roughly ${formatDuration(aboutMs)}`;
+  const verified = after.n < before.n ? "; the copies that stay are read first" : "";
+  return `${head}; ${looked}, ${copied}${verified}; takes roughly ${formatDuration(aboutMs)}`;
 }
