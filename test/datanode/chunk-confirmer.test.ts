@@ -7,6 +7,7 @@ import { QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { ChunkConfirmer, PORTION_CHUNKS, PORTIONS_IN_FLIGHT } from "../../src/datanode/coordinator/chunk-confirmer.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../support/refusal.ts";
+import { collectingCluster, newChunk, VERSIONED } from "./garbage/collecting-cluster.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 async function versionOfOneChunk() {
@@ -75,4 +76,28 @@ test("a coordinator may take seconds to confirm thousands of parts before the cl
   using confirm = spyOn(ChunkConfirmer.prototype, "confirm").mockImplementation(() => sleep(cluster.runtime.timers, 3_000));
   await cluster.until(client.uploads.complete(upload, Array(3_000).fill(part), {}, {}));
   expect(confirm).toHaveBeenCalledTimes(1);
+  await cluster.until((await cluster.client()).copy("/a", "/b"));
+  expect(confirm).toHaveBeenCalledTimes(2);
+});
+
+test("coordinators of one overwrite do not keep preempting each other while they archive a large version", async () => {
+  const { cluster, client, until, set, put } = await collectingCluster({ n: 3, w: 2, r: 2, keepVersions: 1 });
+  const { timers } = cluster.runtime;
+  await until(set("/b", VERSIONED));
+  await until(client.put("/b/f", newChunk()));
+  await until(put("/b/f", 11)); // the next change archives the first version
+  for (const { store } of cluster.members) {
+    const commit = store.commit.bind(store);
+    store.commit = (writes) => sleep(timers, 300).then(() => commit(writes));
+  }
+  const { confirm } = ChunkConfirmer.prototype;
+  let running = 0;
+  using slow = spyOn(ChunkConfirmer.prototype, "confirm").mockImplementation(async function (...parameters) {
+    running += 1;
+    for (let portion = 0; portion < 20; portion += 1) await sleep(timers, running * 75); // they share the DataNodes
+    running -= 1;
+    await confirm.apply(this, parameters);
+  });
+  expect(await until(codeFrom(client.put("/b/f", newChunk())))).toBeUndefined();
+  expect(slow.mock.calls.length).toBeLessThanOrEqual(6); // two versions at each of three coordinators
 });

@@ -48,7 +48,8 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
     const change: Mutation["change"] = { copy: { from, version, random: operation.random, writtenAtMs, by, facts: replaced } };
     const leftMs = Math.max(1, budgetMs - (clock.monotonicMs() - startedMs));
     try {
-      const done = await mutate(ports, { path: to, change, precondition, ack: 0, budgetMs: leftMs });
+      const copiedExtents = source.extents.length;
+      const done = await mutate(ports, { path: to, change, copiedExtents, precondition, ack: 0, budgetMs: leftMs });
       const elapsedMs = clock.monotonicMs() - startedMs;
       const { acks, coordinator, version: made, operationId } = done;
       const node = nodeName(coordinator);

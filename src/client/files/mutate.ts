@@ -60,6 +60,8 @@ export interface Mutation {
     | "leftOut"
   >;
   readonly precondition?: Precondition;
+  /** How many extents the source of a copy has. The coordinator is given time to confirm them. */
+  readonly copiedExtents?: number;
   /** How many replicas must acknowledge the change. 0 means the policy's W. */
   readonly ack: number;
   readonly budgetMs: number;
@@ -224,7 +226,7 @@ class Mutating {
    */
   #isBusy(): boolean {
     const { peers, runtime } = this.#ports;
-    const extents = this.#mutation.change.put?.version.extents.length ?? 0;
+    const extents = this.#mutation.change.put?.version.extents.length ?? this.#mutation.copiedExtents ?? 0;
     const busyMs = BUSY_HEDGE_MS * (1 + Math.floor(extents / EXTENTS_PER_BUSY_HEDGE));
     if (runtime.clock.monotonicMs() - this.#sentMs >= busyMs) return false;
     return this.#pendingAt.size > 0 && [...this.#pendingAt].every((node) => peers.session(node).state === "ready");

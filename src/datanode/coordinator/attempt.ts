@@ -13,6 +13,7 @@ import type { Runtime } from "../../core/ports.ts";
 /** Backoff after a conflict: random between 0 and base × 2^tries, up to the maximum. */
 const CONFLICT_BACKOFF_BASE_MS = 2;
 const CONFLICT_BACKOFF_MAX_MS = 200;
+const WINNER_POLL_MS = 100;
 
 export class Attempt {
   readonly path: Path;
@@ -86,6 +87,19 @@ export class Attempt {
     if (this.#tries === 1) return;
     const mostMs = exponentialMs(CONFLICT_BACKOFF_BASE_MS, this.#tries, CONFLICT_BACKOFF_MAX_MS);
     await sleep(this.#runtime.timers, this.#runtime.random.unit() * mostMs);
+  }
+
+  /**
+   * Call this when a try has lost to another coordinator after it spent `workMs` on confirming chunks or archiving versions.
+   * The winner may be another attempt of the same operation, and need just as long. With only the usual backoff, the two would
+   * preempt each other until the deadline. Half of the remaining time is kept for the next try, in case the winner has failed.
+   */
+  async waitForWinner(workMs: number, hasFinished: () => boolean): Promise<void> {
+    if (workMs <= CONFLICT_BACKOFF_MAX_MS) return;
+    const { clock, random, timers } = this.#runtime;
+    const nowMs = clock.monotonicMs();
+    const untilMs = nowMs + Math.min(workMs * (1 + random.unit()), (this.#deadlineMs - nowMs) / 2);
+    while (clock.monotonicMs() < untilMs && !hasFinished()) await sleep(timers, WINNER_POLL_MS);
   }
 
   /**

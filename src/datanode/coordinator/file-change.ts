@@ -5,13 +5,14 @@
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import type { DetailsOf } from "../../core/base/error-details.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { archivedName, isWritableWhenFull } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Cancel } from "../../core/ports.ts";
+import { compareBallots } from "../../core/register/ballot.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
 import type { Decision } from "../../core/register/decide.ts";
 import { mayFold } from "../../core/register/folded.ts";
@@ -55,6 +56,8 @@ export class FileChange implements WaitingChange {
   #isDone = false;
   /** The replicas that have accepted the last proposal with this change. */
   #holders: Iterable<NodeNumber> = [];
+  /** When phase 1 of the current try ended. Undefined if the try has skipped it. */
+  #preparedMs: number | undefined;
 
   constructor(parts: FileChangeParts, mutate: Mutate, attempt: Attempt, answer: (mutated: Mutated) => void) {
     this.#parts = parts;
@@ -79,6 +82,7 @@ export class FileChange implements WaitingChange {
     await rounds.untilDone(this.attempt, async (at) => {
       const used = next;
       next = undefined;
+      this.#preparedMs = undefined;
       if (used?.ballot.configuration === at.configuration.number) return await this.#useNext(at, used);
       if (folds && mayFold(at.configuration, maps.self)) {
         folds = false;
@@ -99,8 +103,10 @@ export class FileChange implements WaitingChange {
     }
     const found = rounds.headFound(attempt.path, prepared.accepted, prepared);
     const changes = () => attempt.mayChange();
+    this.#preparedMs = this.#parts.runtime.clock.monotonicMs();
     const decision = this.#decider.atOnce(found) ?? (await this.#decider.withLookUp(found, at.ballot.counter, changes));
     if (decision === "retry") {
+      await attempt.waitForWinner(this.#workMs(), () => this.#isChosenAbove(at.ballot));
       await attempt.backOff();
       return "retry";
     }
@@ -119,6 +125,20 @@ export class FileChange implements WaitingChange {
       case "revised":
       case "changed":
         return await this.#carryOut(at, decision);
+    }
+  }
+
+  #workMs(): number {
+    return this.#preparedMs === undefined ? 0 : this.#parts.runtime.clock.monotonicMs() - this.#preparedMs;
+  }
+
+  /** Whether our own replica knows that a value was chosen at a higher ballot. False if its copy cannot be read. */
+  #isChosenAbove(ballot: Ballot): boolean {
+    try {
+      const own = this.#parts.replica.accepted(this.attempt.path);
+      return own.chosen && compareBallots(own.ballot, ballot) > 0;
+    } catch (error) {
+      return ignoreFailure(error) ?? false;
     }
   }
 
@@ -251,6 +271,7 @@ export class FileChange implements WaitingChange {
     // A recorded refusal needs W replicas of every set (P13), as does an operation without --ack.
     const early = decision.kind === "changed" ? this.#mutate.ack : 0;
     await this.#confirmChunks(version);
+    const workMs = this.#workMs();
     const content = await this.#content(at.configuration, decision);
     const changes = this.#combined(decision);
     const value = encodeValue(changes.proposedHead, changes.contents(content));
@@ -274,6 +295,7 @@ export class FileChange implements WaitingChange {
       return "done";
     }
     changes.notChosen(proposed);
+    if (proposed.kind === "refused") await attempt.waitForWinner(workMs, () => this.#isChosenAbove(at.ballot));
     return await rounds.failed(attempt, proposed);
   }
 
