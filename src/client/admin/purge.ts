@@ -35,6 +35,8 @@ export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "befor
 export interface PurgeOutcome extends PurgeCounts {
   /** Directories of buckets that were left alone, because they have versioning or --keep. */
   readonly skipped: readonly Path[];
+  /** Present if too many buckets were left alone to name them all. */
+  readonly hasMoreSkipped?: true;
   /** DataNodes that did not take part to the end. */
   readonly absent: readonly { readonly node: string; readonly why: string }[];
   /** Why some tombstones wait, and why some files could not be purged. */
@@ -120,6 +122,7 @@ async function purgeOnce(
   return {
     ...sumOf(all),
     skipped: [...new Set(all.flatMap(({ skipped }) => skipped))].sort(),
+    ...(all.some(({ hasMoreSkipped }) => hasMoreSkipped) && { hasMoreSkipped: true }),
     absent: [...absent].map(([node, why]) => ({ node: nodeName(node), why })),
     causes: [...new Set(all.flatMap(({ causes }) => causes))],
   };

@@ -2987,6 +2987,8 @@ export interface PurgeReply {
   readonly skipped: readonly Path[];
   /** why something waits or has failed, as text. Only the first few causes */
   readonly causes: readonly string[];
+  /** more buckets were left alone than `skipped` has room for */
+  readonly hasMoreSkipped?: boolean;
 }
 
 export interface AuditedRequests {

@@ -61,11 +61,11 @@ export class PurgeService {
     if (job.running !== undefined) await job.answers.for(ANSWER_MS);
     this.#requireRunning();
     if (job.failure !== undefined) throw job.failure;
-    const { counts, skipped, causes } = job.purge;
+    const { counts, skipped, hasMoreSkipped, causes } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes;
-    return { ...counts, freedBytes, done, skipped: [...skipped], causes };
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes };
   }
 
   /** Whether a step of this purge that deletes something has begun here. */

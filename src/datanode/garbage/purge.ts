@@ -40,7 +40,8 @@ export interface PurgeParts extends ChunkCollectorParts {
 }
 
 const CAUSES_MAX = 5;
-const SKIPPED_MAX = 1_000;
+/** How many skipped buckets a reply names. Tests lower it. */
+export const SKIPPED_BUCKETS: { countMax: number } = { countMax: 1_000 };
 /** Waits before a tombstone is offered again to replicas that were behind. */
 const ERASE_PAUSES_MS = [50, 250, 1_000];
 
@@ -55,6 +56,7 @@ export class Purge {
   readonly #isStopped: () => boolean;
   readonly counts: { -readonly [Name in keyof PurgeCounts]: number } = { ...NOTHING_PURGED };
   readonly skipped = new Set<Path>();
+  hasMoreSkipped = false;
   readonly causes: string[] = [];
 
   constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false, isOneFile = false } = {}) {
@@ -158,7 +160,8 @@ export class Purge {
     const settings = await this.#parts.coordinator.buckets.require(bucket);
     if (this.#isAutomatic && !settings.hasNoTrash) return true;
     if (settings.periods.length === 0 && newestArchived(head) === 0) return false;
-    if (this.skipped.size < SKIPPED_MAX) this.skipped.add(bucket);
+    if (this.skipped.size < SKIPPED_BUCKETS.countMax) this.skipped.add(bucket);
+    this.hasMoreSkipped ||= !this.skipped.has(bucket);
     return true;
   }
 

@@ -15,6 +15,7 @@ import { LeaveStep, PurgeStep } from "../../../src/core/wire/messages.ts";
 import { NOTHING_PURGED } from "../../../src/core/wire/purge.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { ChunkCollector } from "../../../src/datanode/garbage/chunk-collector.ts";
+import { SKIPPED_BUCKETS } from "../../../src/datanode/garbage/purge.ts";
 import { FOUND_CHARACTERS_MAX } from "../../../src/datanode/garbage/purge-scan.ts";
 import { PurgeService } from "../../../src/datanode/garbage/purge-service.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -120,6 +121,19 @@ test("chunks that a copy shares stay, and those of versions that retention has d
   await put("/busy", ...[2, 3, 4, 5, 6, 7, 8].map(large)); // the head keeps three of the six old ones
   await until(client.purge("/", ALL));
   expect([await bytes("/copy"), await bytes("/busy"), chunks()]).toEqual([large(1), large(8), 12]);
+});
+
+test("a purge says so if it has skipped more buckets than it lists", async () => {
+  const { countMax } = SKIPPED_BUCKETS;
+  using _ = { [Symbol.dispose]: () => Object.assign(SKIPPED_BUCKETS, { countMax }) };
+  SKIPPED_BUCKETS.countMax = 1;
+  const { client, until, put, set } = await start();
+  for (const bucket of ["/a", "/b"]) {
+    await set(bucket, { versioned: [{ fromMs: 0 }] });
+    for (const name of "efgh") await put(`${bucket}/${name}`, SMALL, SMALL);
+  }
+  expect((await until(client.purge("/a", ALL))).hasMoreSkipped).toBeUndefined();
+  expect((await until(client.purge("/", ALL))).hasMoreSkipped).toBe(true);
 });
 
 test("a bucket with versioning is skipped unless it is named, and its locked versions stay in any case", async () => {

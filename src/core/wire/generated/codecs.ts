@@ -5537,7 +5537,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.absent?.length > 0) { w.uint32(82).fork(); for (const value of m.absent) w.uint32(value); w.ldelim(); }
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [] };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5555,6 +5555,7 @@ function readPurgeReply(r: StrictReader, outer: number): Message {
       case 88: m.failures = r.uint64(); break;
       case 98: m.skipped.push(r.string()); break;
       case 106: m.causes.push(r.string()); break;
+      case 168: m.hasMoreSkipped = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5576,6 +5577,7 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.skipped != null) for (const value of m.skipped) w.uint32(98).string(value);
   if (m.causes != null) for (const value of m.causes) w.uint32(106).string(value);
   if (m.movedBytes != null) w.uint32(160).uint64(m.movedBytes);
+  if (m.hasMoreSkipped != null) w.uint32(168).bool(m.hasMoreSkipped);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };
