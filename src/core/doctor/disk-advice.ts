@@ -9,12 +9,13 @@ import { oneLine } from "../base/text.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
+import { nodeOf } from "../cluster/map/map.ts";
 import { hostOf } from "../cluster/map/placement.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
-import { losesWrites, placeable } from "../cluster/map/standing.ts";
+import { losesWrites, placeable, standingOf } from "../cluster/map/standing.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
-import { NodeState } from "../wire/messages.ts";
+import { NodeState, Standing } from "../wire/messages.ts";
 import { helmReleaseOf, isListed, wayOf } from "./launch.ts";
 
 export const ONE_COPY_RISK = "the loss of any one disk then loses the store";
@@ -181,10 +182,14 @@ interface Choice {
   readonly shrink: string;
 }
 
-export function lostDiskChoice(number: NodeNumber): Choice {
+export function lostDiskChoice(map: ObservedMap, number: NodeNumber): Choice {
+  // Only a running DataNode can report that it holds no shards, so repeating its drain would not help.
+  const isDrainStuck = map.storage && standingOf(nodeOf(map, number)) === Standing.DRAINING;
   return {
     replace: replacement(nodeName(number), "only if its disk is lost, after you have mounted an empty one"),
-    shrink: drain(number, "if you have taken it off the list"),
+    shrink: isDrainStuck
+      ? deadRemoval(number, "only if its disk is wiped or lost, and you have taken it off the list")
+      : drain(number, "if you have taken it off the list"),
   };
 }
 

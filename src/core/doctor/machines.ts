@@ -47,7 +47,7 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   const hints = lost.flatMap((number) => {
     const [name, { grpc, vacated }] = [nameOf(number), nodeOf(map, number)];
     if (vacated && grpc === NO_ADDRESS) return [replacement(name, "finishes its replacement")];
-    const { replace, shrink } = name === nodeName(number) ? lostDiskChoice(number) : lostMachineChoice(name);
+    const { replace, shrink } = name === nodeName(number) ? lostDiskChoice(map, number) : lostMachineChoice(name);
     return canShrink ? [replace, shrink] : [replace];
   });
   return [...new Set(hints)];

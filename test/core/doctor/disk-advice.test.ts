@@ -1,8 +1,9 @@
 /** The wording of advice on disks. test/e2e/disks/advice.test.ts runs the commands. */
 import { expect, test } from "bun:test";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
-import { addition, emptying, moreMachines, moreRoom } from "../../../src/core/doctor/disk-advice.ts";
+import { addition, emptying, lostDiskChoice, moreMachines, moreRoom } from "../../../src/core/doctor/disk-advice.ts";
 import { commonLaunch } from "../../../src/core/doctor/launch.ts";
+import { Standing } from "../../../src/core/wire/messages.ts";
 import { observationsOf } from "./fakes.ts";
 
 const SINGLE = { nodes: 1, n: 1, w: 1, r: 1 };
@@ -43,6 +44,13 @@ test.each([
     expect(lines).not.toBeEmpty();
     expect(lines.filter((line) => /^qdfs (datanode|supernode|token create)/.test(line))).toEqual([]);
   }
+});
+
+test("under an erasure code, a drained disk that is gone is not drained again", () => {
+  const { map } = observed({ listed: true }, { nodes: 4 });
+  const nodes = map.nodes.with(0, { ...map.nodes[0], standing: Standing.DRAINING });
+  expect(lostDiskChoice({ ...map, nodes, storage: { k: 2, m: 1 } }, 1).shrink).toStartWith("qdfs remove --dead dn-1 ");
+  expect(lostDiskChoice({ ...map, nodes }, 1).shrink).toStartWith("qdfs drain dn-1 ");
 });
 
 test("a disk for room comes with its risk only if there is one copy", () => {
