@@ -105,7 +105,7 @@ async function look(
   large?: LargeFile[],
 ): Promise<ThinFile | "few shards" | undefined> {
   const answers = await headsOf(ports, path, live);
-  const headBytes = Math.max(0, ...answers.held.values().map(({ head }) => head.length));
+  const headBytes = Math.max(0, ...Array.from(answers.held.values(), ({ head }) => head.length));
   return await heads.run(() => compareCopies(ports, path, live, answers, large), headBytes);
 }
 
