@@ -47,7 +47,9 @@ test("a server can get each of its flags from a parent process", () => {
       "--supervised-nodes",
       "--served-data",
       "--unserved-data",
-      ...(Server === SuperNodeCommand ? ["--existing", "--grow-to", "--lost-node", "--moved", "--server-defaults"] : ["--held"]),
+      ...(Server === SuperNodeCommand
+        ? ["--beside", "--existing", "--grow-to", "--lost-node", "--moved", "--server-defaults", "--witness"]
+        : ["--held"]),
     ];
     expect([...flagsFor(Server, { ...fields, nodes: "3" })].sort()).toEqual([...flags, ...hidden].sort());
   }

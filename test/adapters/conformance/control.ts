@@ -215,7 +215,12 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         launch: null,
         heard: [],
       });
-      expect(await world.until(api.heartbeat(BEAT))).toEqual({ map: null, loads: [], newestSerial: 2 ** 40 });
+      expect(await world.until(api.heartbeat(BEAT))).toEqual({
+        map: null,
+        loads: [],
+        movesRequested: false,
+        newestSerial: 2 ** 40,
+      });
       expect((await world.until(api.usage({ prefix: "/" }))).sizeBytes).toBe(2 ** 52);
       api.close();
       world.close();

@@ -543,7 +543,7 @@ test("a second request for a chunk that is being fetched waits for the same copy
   const of = { partition, number: cluster.map.partitions[partition]?.number ?? 0 };
   const take = () =>
     new Promise((resolve) => first.node.request({ id: 1, configuration: 0, take: { of, chunks: [row] } }, resolve, ANYONE));
-  const taken = { taken: { missing: [], lost: [], sizeBytes: row.sizeBytes } };
+  const taken = { taken: { missing: [], lost: [], sizeBytes: row.sizeBytes, verified: false, verifiedBytes: 0 } };
   expect(await cluster.until(Promise.all([take(), take()]))).toEqual([taken, taken]);
   expect(opened).toBe(1);
 });
