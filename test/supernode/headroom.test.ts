@@ -2,12 +2,13 @@
 import { expect, test } from "bun:test";
 import { checkRoom, checkRoomForStorage, describeNeededDisks } from "../../src/cli/administration/room-check.ts";
 import { withHolders } from "../../src/core/cluster/capacity/holders.ts";
-import { shortagesOf } from "../../src/core/cluster/capacity/room.ts";
+import { purgingByMoves, shortagesOf, withSuccessors } from "../../src/core/cluster/capacity/room.ts";
 import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/rebalance-plan.ts";
 import { partitionsOf, withStanding } from "../../src/core/cluster/membership/leave.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/core/limits.ts";
 import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { gauges } from "../../src/supernode/metrics.ts";
+import { planMoves } from "../../src/supernode/rebalancing/room-plan.ts";
 import { LONG } from "../support/long.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
@@ -178,4 +179,21 @@ test("a change that fits says beforehand if it will purge, and a replacement say
   expect([await coding(1, 1), await coding(1.4, 1), await coding(1.4, 0)]).toEqual([0, 6, 0]);
   const [needed] = await describeNeededDisks(clientAt(0.5), [5]);
   expect(held(5) / Number(/at least ([\d.]+) GiB/.exec(needed)[1])).toBeCloseTo(7 / 8, 2);
+});
+
+test("a replacement keeps its copies off a disk that would purge, and warns of the shards that it cannot keep off", async () => {
+  const { cluster, status } = await machines(3, 0.8);
+  const map = { ...cluster.superNode.map, policy: { ...cluster.superNode.map.policy, autoPurge: true } };
+  const replaced = withSuccessors(map, [5]);
+  const takers = (always: number[], forTrash: number[]) => {
+    const moves = planMoves(replaced, { always, forTrash }, () => false);
+    return [6, 7].filter((node) => moves.some(({ partition, to }) => lost.includes(partition) && to.nodes.includes(node)));
+  };
+  const lost = partitionsOf(map, 5);
+  expect([takers([], []), takers([], [6]), takers([7], [6, 7])]).toEqual([[6, 7], [7], [6]]);
+  const { nodes } = await status();
+  expect(purgingByMoves(map, replaced, nodes)).toEqual([]);
+  const coded = withHolders({ ...map, storage: { k: 2, m: 1, holders: [] } });
+  const onlyShards = nodes.map((node) => ({ ...node, shardBytes: node.usedBytes }));
+  expect(purgingByMoves(coded, withSuccessors(coded, [5]), onlyShards).map(({ node }) => node)).toEqual([6]);
 });

@@ -9,9 +9,11 @@ import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { freeBytesToHold } from "../../core/cluster/capacity/headroom.ts";
 import { withHolders } from "../../core/cluster/capacity/holders.ts";
 import {
-  growthByMoves,
+  formatPurging,
+  formatShortages,
   growthByRecoding,
   purgingAfter,
+  purgingByMoves,
   type Shortage,
   shareBytesOf,
   shortagesOf,
@@ -21,7 +23,6 @@ import type { ClusterMap, SetStorageRequest } from "../../core/wire/messages.ts"
 import type { Output } from "../output/output.ts";
 import { newestMap } from "./newest-map.ts";
 
-const DISKS_SHOWN_MAX = 3;
 const MAKE_ROOM = `add a disk or a machine (${ADDING_GUIDE}), or free space (see \`qdfs du --reclaimable\`)`;
 const PURGING =
   "A disk that runs low makes the cluster purge its trash and old versions early, unless you restart with --auto-purge off";
@@ -45,8 +46,7 @@ export async function checkRoom(
   const map = await newestMap(client, status);
   const target = change(map);
   const shortages = shortagesOf(map, target, status.nodes);
-  if (shortages.length === 0)
-    return warnOfPurging(output, purgingAfter(map, status.nodes, growthByMoves(map, target, status.nodes)));
+  if (shortages.length === 0) return warnOfPurging(output, purgingByMoves(map, target, status.nodes));
   const before = new Map(shortagesOf(map, map, status.nodes).map(({ node, needBytes }) => [node, needBytes]));
   const isWorse = shortages.some(({ node, needBytes }) => needBytes > (before.get(node) ?? 0));
   const why = `there is not enough room: ${formatShortages(shortages)}`;
@@ -96,16 +96,5 @@ export function warnIfSurvivorsGrow(
 
 function warnOfPurging(output: Pick<Output, "warning">, shortages: readonly Shortage[]): void {
   if (shortages.length === 0) return;
-  const what = `this will probably purge the oldest deleted files and old versions to make room: ${formatShortages(shortages)}`;
-  const advice = `To keep them, add a disk (${ADDING_GUIDE}), or restart with --auto-purge off`;
-  output.warning(`${what}. ${advice}`, { willPurge: shortages.map(({ node }) => nodeName(node)) });
-}
-
-function formatShortages(shortages: readonly Shortage[]): string {
-  const more = shortages.length > DISKS_SHOWN_MAX ? `; and ${shortages.length - DISKS_SHOWN_MAX} more` : "";
-  return `${shortages.slice(0, DISKS_SHOWN_MAX).map(formatShortage).join("; ")}${more}`;
-}
-
-function formatShortage({ node, needBytes, roomBytes }: Shortage): string {
-  return `${nodeName(node)} would get about ${formatSize(needBytes)}, but can take ${formatSize(roomBytes)}`;
+  output.warning(formatPurging(shortages), { willPurge: shortages.map(({ node }) => nodeName(node)) });
 }

@@ -112,7 +112,9 @@ export class LeavingNodes {
       if (!acceptLoss) refuseLoss(map, [number], { losing: plan.losing.length, shardLoss });
       return { map: withoutEmptyDead(withStanding(map, number, plan.standing)), plan, shardLoss };
     });
-    if (!dryRun && step !== LeaveStep.REMOVE) this.#parts.noteRequest();
+    // Once the copies of a dead DataNode are rebuilt, evening out the disks can wait. Shards must reach their new holders.
+    const needsPlacement = step === LeaveStep.REMOVE_DEAD ? Boolean(maps.map.storage) : step !== LeaveStep.REMOVE;
+    if (!dryRun && needsPlacement) this.#parts.noteRequest();
     const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
     const reply = this.#reply(plan.transfers, plan.losing, plan.remaining);
     const isRepeated = before !== undefined && standingOf(before) === plan.standing;

@@ -29,7 +29,6 @@ import {
   finished,
   joiningIn,
   type Move,
-  movesOf,
   type Redirect,
   redirectsOf,
   takenBack,
@@ -49,7 +48,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import { type LastHeartbeat, MoveBudget, type SpaceLimit } from "./rebalance-budget.ts";
 import { slowdownOf } from "./rebalance-rates.ts";
 import { RemainingTime } from "./remaining-time.ts";
-import { planAvoiding, shortOfSpace } from "./room-plan.ts";
+import { planAvoiding, planMoves, shortOfSpace } from "./room-plan.ts";
 
 /** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */
 const REBALANCE_CALM_MS = 2_000;
@@ -400,7 +399,7 @@ export class Rebalancer {
     // The idle time before a rebalance says nothing about its speed.
     if (wasIdle) this.#movingSinceMs = this.#runtime.clock.monotonicMs();
     const sparesTrash = (partition: number): boolean => moveSparesTrash(map, partition, this.isRequested);
-    this.#moves = planAvoiding(noRoom, sparesTrash, (avoided) => movesOf(map, avoided));
+    this.#moves = planMoves(map, noRoom, sparesTrash);
     this.#redirects = planAvoiding(stalled, sparesTrash, (avoided) => redirectsOf(map, avoided));
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;

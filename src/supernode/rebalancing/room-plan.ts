@@ -1,5 +1,7 @@
 /** Plans moves so that they pass over DataNodes without room. What counts as room depends on the partition (trash-first.ts). */
 import type { NodeNumber } from "../../core/base/ids.ts";
+import { configurationOf, isReplica } from "../../core/cluster/map/map.ts";
+import { type Move, movesOf } from "../../core/cluster/map/rebalance-plan.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { LastHeartbeat, MoveBudget } from "./rebalance-budget.ts";
@@ -28,6 +30,19 @@ export function shortOfSpace(
     },
     stalled: { always: stalled.filter((node) => !autoPurge || budget?.lacksRoom(node, "move")), forTrash: stalled },
   };
+}
+
+/**
+ * Even a rebuild that may purge prefers DataNodes on which it need not. A new disk does not get the same partitions as the old one,
+ * so the other disks would otherwise fill up before they can hand anything on.
+ */
+export function planMoves(map: ClusterMap, noRoom: Avoided, sparesTrash: (partition: number) => boolean): readonly Move[] {
+  const tight = new Set(noRoom.forTrash);
+  const isHarmless = ({ partition, to }: Move): boolean =>
+    to.nodes.every((node) => !tight.has(node) || isReplica(configurationOf(map, partition), node));
+  const harmless = new Set((tight.size === 0 ? [] : movesOf(map, tight)).filter(isHarmless).map(({ partition }) => partition));
+  const avoidsTight = (partition: number): boolean => harmless.has(partition) || sparesTrash(partition);
+  return planAvoiding(noRoom, avoidsTight, (avoided) => movesOf(map, avoided));
 }
 
 /** Runs `plan` with the list of DataNodes that applies to each partition. */

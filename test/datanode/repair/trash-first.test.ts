@@ -100,3 +100,22 @@ test.if(LONG).each(STORES)("with $name, rebalancing onto a small disk purges onl
   await expectRepaired();
   expect(hasPurged()).toBe(true);
 });
+
+test.if(LONG)("the copies of a replaced disk go to the new one, and do not fill the others on the way", async () => {
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 5, autoPurge: true });
+  client = await cluster.client();
+  const leave = (node, step: LeaveStep) => cluster.until(client.leave({ node, step, dryRun: false, acceptLoss: false }));
+  await leave(5, LeaveStep.DRAIN); // this one is the new disk
+  cluster.runtime.advance(4_000);
+  for (const path of ["/live", "/deleted"]) await cluster.until(client.put(path, someBytes(90 * CHUNK_BYTES, path.length)));
+  await cluster.until(client.remove("/deleted"));
+  for (const { files, store } of cluster.members.slice(0, 4))
+    files.bytesMax -= files.freeBytes() - FREE_BYTES_MIN - Math.round(0.35 * store.usage().bytes);
+  cluster.crash(4);
+  cluster.runtime.advance(7_000);
+  await leave(5, LeaveStep.CANCEL);
+  await leave(4, LeaveStep.REMOVE_DEAD);
+  cluster.runtime.advance(40_000);
+  const isWhole = cluster.map.partitions.every(({ sets: [{ nodes }] }) => nodes.length === 3 && !nodes.includes(4));
+  expect({ isWhole, hasPurged: hasPurged() }).toEqual({ isWhole: true, hasPurged: false });
+});

@@ -54,10 +54,11 @@ export class DrainCommand extends ClientCommand {
       const number = select(client.map);
       const name = nodeName(number);
       const leave = (dryRun: boolean) => client.leave({ node: number, step, dryRun, acceptLoss: false });
-      if (!this.cancel) {
-        await leave(true); // the other refusals come first, because more room would not lift them
-        await checkRoom(client, output, (map) => withStanding(map, number, Standing.DRAINING), { onlyWarn: this.ignoreSpace });
-      }
+      await leave(true); // the other refusals come first, because more room would not lift them
+      const standing = this.cancel ? Standing.MEMBER : Standing.DRAINING;
+      await checkRoom(client, output, (map) => withStanding(map, number, standing), {
+        onlyWarn: this.cancel || this.ignoreSpace,
+      });
       const reply = await leave(this.dryRun);
       const row = leaveRow(number, this.dryRun, reply);
       const plan = `${name}: ${formatLeavePlan(row)}`;

@@ -13,6 +13,7 @@ import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { andList } from "../../../core/base/text.ts";
 import { isAddress } from "../../../core/base/units.ts";
+import { withSuccessors } from "../../../core/cluster/capacity/room.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { machineOf, superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
@@ -90,6 +91,7 @@ export class ReplaceCommand extends ClientCommand {
           ? `nothing of ${andList(names)} is left to replace`
           : `to be replaced: ${places}${formatLoss(loss, before.map)}`;
       for (const line of await describeNeededDisks(client, nodes)) output.notice(line);
+      await checkRoom(client, output, (map) => withSuccessors(map, nodes), { onlyWarn: true });
       if (dryRun) {
         output.row({ ...row, state: "planned" }, plan);
         return Exit.DONE;

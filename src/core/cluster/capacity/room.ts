@@ -6,12 +6,15 @@
 
 import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
-import type { NodeNumber } from "../../base/ids.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { formatSize } from "../../base/units.ts";
 import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/messages.ts";
+import { NO_ADDRESS } from "../map/map.ts";
 import { replicasFor } from "../map/placement.ts";
-import { movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
+import { type Move, movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
+import { ADDING_GUIDE } from "./adding-guide.ts";
 import {
   bytesBeforePurging,
   bytesOnDisk,
@@ -42,6 +45,8 @@ export type Growth = (report: DiskReport) => number;
 
 /** DataNodes on one file system measure its free space at different moments, so their reports may differ by this share. */
 const SAME_DISK_TOLERANCE = 0.01;
+const DISKS_SHOWN_MAX = 3;
+const SERVING = { standing: Standing.MEMBER, state: NodeState.UP, held: false, vacated: "" } as const;
 
 /**
  * The space that one replica of a partition takes. `heldBytes` leaves out shards, because they do not move with a partition, and
@@ -69,7 +74,7 @@ export function averagePartitionBytes(
 /** The DataNodes that would reach their headroom before the data of `map` is where `target` places it. */
 export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): readonly Shortage[] {
   const headroom = deadOf(target).size > 0 ? REPAIR_HEADROOM : MOVE_HEADROOM;
-  return exceeding(map, reports, growthByMoves(map, target, reports), (report) => spareBytes(report, headroom));
+  return exceeding(map, reports, growthByMoves(map, target, reports, "end"), (report) => spareBytes(report, headroom));
 }
 
 /** The DataNodes that this growth would bring to automatic purging, or so close that the estimate cannot tell. */
@@ -77,11 +82,41 @@ export function purgingAfter(map: ClusterMap, reports: readonly DiskReport[], gr
   return map.policy.autoPurge ? exceeding(map, reports, growth, (report) => bytesBeforePurging(report, REPAIR_MARGINS)) : [];
 }
 
+/**
+ * The same for the moves to `target`. A DataNode deletes what it hands on only later, so its peak counts. Only the rebuild of
+ * copies avoids that peak (room-plan.ts).
+ */
+export function purgingByMoves(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): readonly Shortage[] {
+  const avoidsPeak = deadOf(target).size > 0 && !map.storage;
+  return purgingAfter(map, reports, growthByMoves(map, target, reports, avoidsPeak ? "end" : "peak"));
+}
+
+/** The map in which new disks of the same size have replaced these DataNodes. It is only good for estimates. */
+export function withSuccessors(map: ClusterMap, numbers: readonly NodeNumber[]): ClusterMap {
+  const successors = map.nodes
+    .filter(({ number, grpc }) => numbers.includes(number) && grpc !== NO_ADDRESS)
+    .map((node, at) => ({ ...node, ...SERVING, number: map.nextNode + at }));
+  const nodes = map.nodes.map((node) => (numbers.includes(node.number) ? { ...node, standing: Standing.DEAD } : node));
+  return { ...map, nodes: [...nodes, ...successors] };
+}
+
+export function formatPurging(shortages: readonly Shortage[]): string {
+  const what = `this will probably purge the oldest deleted files and old versions to make room: ${formatShortages(shortages)}`;
+  return `${what}. To keep them, add a disk (${ADDING_GUIDE}), or restart with --auto-purge off`;
+}
+
+export function formatShortages(shortages: readonly Shortage[]): string {
+  const more = shortages.length > DISKS_SHOWN_MAX ? `; and ${shortages.length - DISKS_SHOWN_MAX} more` : "";
+  return `${shortages.slice(0, DISKS_SHOWN_MAX).map(formatShortage).join("; ")}${more}`;
+}
+
+function formatShortage({ node, needBytes, roomBytes }: Shortage): string {
+  return `${nodeName(node)} would get about ${formatSize(needBytes)}, but can take ${formatSize(roomBytes)}`;
+}
+
 /** The size of the data that a DataNode gets if it takes the place of this one. */
 export function shareBytesOf(map: ClusterMap, reports: readonly DiskReport[], number: NodeNumber): number {
-  const nodes = map.nodes.map((node) =>
-    node.number === number ? { ...node, standing: Standing.MEMBER, state: NodeState.UP, held: false, vacated: "" } : node,
-  );
+  const nodes = map.nodes.map((node) => (node.number === number ? { ...node, ...SERVING } : node));
   const target = withHolders({ ...map, nodes });
   const { partitionBytes, placeBytes } = unitSizes(map, reports);
   const members = placeable(target);
@@ -131,14 +166,17 @@ function unitSizes(map: ClusterMap, reports: readonly DiskReport[]): Readonly<Re
 }
 
 /** What the moves add that bring the data of `map` to where `target` places it. */
-export function growthByMoves(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): Growth {
+function growthByMoves(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[], at: "peak" | "end"): Growth {
   const { partitionBytes, placeBytes } = unitSizes(map, reports);
   const ended = withChangesEnded(target);
   const moves = movesOf(ended);
   const arriving = counter(moves.flatMap(({ to }) => to.nodes));
-  const leaving = counter(moves.flatMap(({ partition }) => ended.partitions[partition]?.sets[0]?.nodes ?? []));
-  const placesNow = counter(map.storage?.holders ?? []);
-  const placesThen = counter(withHolders(target, map).storage?.holders ?? []);
+  const replicasOf = ({ partition, to }: Move): readonly NodeNumber[] =>
+    ended.partitions[partition]?.sets[0]?.nodes.filter((node) => at === "end" || to.nodes.includes(node)) ?? [];
+  const leaving = counter(moves.flatMap(replicasOf));
+  const holders = withHolders(target, map).storage?.holders ?? [];
+  const placesNow = counter(map.storage?.holders.filter((node, place) => at === "end" || holders[place] === node) ?? []);
+  const placesThen = counter(holders);
   const assigned = counter(ended.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
   return (report) => {
     // What a DataNode holds beyond its share may be left from earlier moves, and is then reused or deleted.

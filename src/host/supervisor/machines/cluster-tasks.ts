@@ -10,11 +10,13 @@ import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies } from "../../../core/base/units.ts";
 import { ROOT_ACCOUNT } from "../../../core/cluster/accounts.ts";
+import { type DiskReport, formatPurging, purgingByMoves } from "../../../core/cluster/capacity/room.ts";
 import { NO_ADDRESS } from "../../../core/cluster/map/map.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { accountLabel } from "../../../core/cluster/membership/machines.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { addedNodeNotices } from "../../../core/doctor/added-nodes.ts";
+import { HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { formatAddedDisks } from "./added-disks.ts";
@@ -224,12 +226,14 @@ export class ClusterTasks {
     this.#options.say(`revoked the former accounts of ${name}: ${andList(former.map((account) => account.name))}`);
   }
 
-  async #addCopies(state: MachineState, client: Client, { policy }: ClusterMap): Promise<void> {
+  async #addCopies(state: MachineState, client: Client, map: ClusterMap): Promise<void> {
     const { list, quorum, say } = this.#options;
     const wanted = parseQuorumSpec(quorum);
-    if (policy.n < wanted.n) {
+    if (map.policy.n < wanted.n) {
+      const purging = purgingByMoves(map, { ...map, policy: { ...map.policy, ...wanted } }, await diskReports(client));
       await client.setQuorum({ ...wanted, dryRun: false });
       say(`the cluster now makes ${formatCopies(wanted.n)} of every file. \`qdfs status\` shows the progress`);
+      if (purging.length > 0) say(formatPurging(purging));
     }
     state.update({ copies: copiesFor(list) });
   }
@@ -278,6 +282,14 @@ async function leaderMap(client: Client): Promise<ClusterMap> {
   const map = await client.refreshMap();
   if (map.version < status.mapVersion) throw new QdfsError("CLUSTER_WAITING", "the cluster map is outdated");
   return map;
+}
+
+/** A DataNode that has just joined reports its space only with its first heartbeat. */
+async function diskReports(client: Client): Promise<readonly DiskReport[]> {
+  const { nodes } = await client.status({ eventual: true });
+  if (nodes.every(({ freeBytes }) => freeBytes > 0)) return nodes;
+  await Bun.sleep(2 * HEARTBEAT_MS);
+  return (await client.status({ eventual: true })).nodes;
 }
 
 /** Undefined unless the cluster has only one SuperNode, and its directory on this machine is empty or unusable. */
