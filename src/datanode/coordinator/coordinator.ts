@@ -168,7 +168,7 @@ export class Coordinator {
     let proposedBefore: readonly Version[] = [];
     return this.#queues.run(path, async () => {
       return await this.#rounds.untilDone(attempt, async (at) => {
-        const prepared = await this.#rounds.prepare(attempt, at);
+        const prepared = await this.#rounds.prepare(attempt, at, { willPropose: true });
         if (prepared === "retry") return "retry";
         const head = this.#rounds.headFound(path, prepared.accepted, prepared);
         const dropped = choose(head);

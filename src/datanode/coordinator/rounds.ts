@@ -27,7 +27,7 @@ import {
 import { Tally, writeNeed } from "../../core/register/quorum.ts";
 import { type HeadOrder, selectRestored } from "../../core/register/restored-heads.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import type { Accept, Ballot, Configuration, Head, RequestBody, Version } from "../../core/wire/messages.ts";
+import type { Accept, Ballot, Configuration, Head, ReplicaSet, RequestBody, Version } from "../../core/wire/messages.ts";
 import { NO_ROOM } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -123,12 +123,21 @@ export class Rounds {
     return { configuration: configuration.number, counter, node: this.#maps.self };
   }
 
-  /** Runs phase 1 (prepare). Returns "retry" if a replica has a higher ballot, or if the file was erased between two promises. */
-  async prepare(attempt: Attempt, { configuration, ballot }: Try): Promise<Promises | "retry"> {
+  /**
+   * Runs phase 1 (prepare). Returns "retry" if a replica has a higher ballot, or if the file was erased between two promises.
+   * Of two replicas that must both accept, both are asked (P6). One is enough only if the other is away, unless the caller
+   * `willPropose`: a value that one has accepted alone cannot be read until the other returns.
+   */
+  async prepare(attempt: Attempt, at: Try, { willPropose = false } = {}): Promise<Promises | "retry"> {
+    const asksBoth = ({ nodes, w, r }: ReplicaSet): boolean =>
+      nodes.length === 2 && w === 2 && r === 1 && (willPropose || !nodes.some((node) => this.#peers.doubtful(node)));
+    const { ballot } = at;
+    const sets = at.configuration.sets.map((set) => (asksBoth(set) ? { ...set, r: 2 } : set));
+    const configuration = { ...at.configuration, sets };
     const round = { path: attempt.path, configuration, ballot, replicas: replicasOf(configuration) };
     const prepared = await prepare(round, this.#peers.within(attempt.trace), this.#runtime.timers);
     if (prepared.kind === "promised" && !(prepared.inDoubt && (await this.#wasErased(round, prepared))))
-      return this.#afterRestore(round, prepared);
+      return this.#afterRestore({ ...round, configuration: at.configuration }, prepared);
     if (prepared.kind === "refused") this.#counter.observe(prepared.floor.counter);
     await attempt.backOff();
     return "retry";

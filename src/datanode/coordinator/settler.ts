@@ -75,7 +75,7 @@ export class Settler {
     const attempt = new Attempt(this.#runtime, path, budgetMs, trace);
     return this.#queues.run(path, () =>
       this.#rounds.untilDone(attempt, async (at) => {
-        const prepared = await this.#rounds.prepare(attempt, at);
+        const prepared = await this.#rounds.prepare(attempt, at, { willPropose: true });
         if (prepared === "retry") return "retry";
         return await this.#proposeAgain(attempt, at, prepared);
       }),
