@@ -111,6 +111,14 @@ withDisks(
   },
 );
 
+withDisks(3, "the SuperNodes follow another --port", async (store) => {
+  await store.create();
+  await store.boot("--port", "8000");
+  await store.expectReadable();
+  await store.boot();
+  await store.untilWhole(3);
+});
+
 withDisks(5, "SuperNodes have left a disk when its drain or removal ends", async (store) => {
   const { machine } = store;
   await store.create("--quorum", "read-optimized,n=2");

@@ -38,6 +38,8 @@ const StoredRecord = v.object({
   superNodes: v.optional(Count),
   /** The ID of the DataNode's disk on which each further SuperNode is, by the offset of its port. */
   furtherOn: v.optional(v.record(v.string(), v.string())),
+  /** The --port under which the map has last named several SuperNodes of this machine. With another one, they all move. */
+  mappedPort: v.optional(Count),
   /** The default number of copies that the cluster has reached. A list that allows more makes the cluster grow. */
   copies: Count,
   /** True until all machines of a new cluster have joined. */

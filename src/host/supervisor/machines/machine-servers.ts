@@ -119,6 +119,8 @@ export class MachineServers {
       client,
       moved.filter(({ diskId }) => starting.some(({ identity }) => identity?.diskId === diskId)),
     );
+    const { port } = this.#options;
+    if (this.further.wanted > 1 && map.supernodes.includes(formatAddress(name, port))) this.#state.update({ mappedPort: port });
     await this.#dropRemovedSuperNode(map);
     await this.#admitSuperNode(map, mayAddSuperNode);
     if (this.#moving === undefined) await this.further.tend(client, map);
@@ -398,14 +400,23 @@ export class MachineServers {
       this.#state.record.copies < copiesFor(list) && !wayIn.some((arg) => /^--(without-others|lost-node)/.test(arg));
     const growing = isGrowing ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
     const expect = ["--expect", String(countDisks(list))];
-    const renames = Object.entries(mergeRenames(list, this.#state.record.renames));
-    const moves = [0, ...FURTHER_OFFSETS].flatMap((offset) =>
-      renames.map((hosts) => `--moved=${hosts.map((host) => formatAddress(host, port + offset)).join(",")}`),
-    );
+    const moves = this.#moveArgs();
     const args = [...this.#commonArgs(directory), ...wayIn, ...moves, ...expect, ...growing, ...onceArgs, ...superFlags];
     const launch = { role: "supernode", port: port + portOffset, args: [...args, ...this.#diskArgs(directory)], env } as const;
     const ready = await this.#serverOf(directory).start(directory.identity?.diskId, launch);
     if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
+  }
+
+  /** The old and new addresses of SuperNodes whose machine has a new name, or another --port. */
+  #moveArgs(): readonly string[] {
+    const { list, own, port } = this.#options;
+    const { renames, mappedPort = port } = this.#state.record;
+    const moved = (from: string, fromPort: number, to: string): readonly string[] =>
+      [0, ...FURTHER_OFFSETS].map(
+        (offset) => `--moved=${formatAddress(from, fromPort + offset)},${formatAddress(to, port + offset)}`,
+      );
+    const renamed = Object.entries(mergeRenames(list, renames)).flatMap(([from, to]) => moved(from, port, to));
+    return mappedPort === port || list.length > 1 ? renamed : [...renamed, ...moved(own.name, mappedPort, own.name)];
   }
 
   /** Tells a SuperNode which DataNode shares its disk and, on a single machine, which DataNodes start with it. */
