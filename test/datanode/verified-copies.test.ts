@@ -244,6 +244,19 @@ test("the report of a mover that does not verify ends nothing, and one upgraded 
   await expectIntact();
 });
 
+test("a recovery does not wait for a stalled drain", async () => {
+  await start({ nodes: 3, ...TWO });
+  spyOn(CopyVerifier.prototype, "isIntact").mockReturnValue(new Promise(() => {}));
+  await leave(3, LeaveStep.DRAIN);
+  cluster.runtime.advance(8_000);
+  const stalled = await cluster.until(status());
+  expect(stalled.rebalance.moving).toBeGreaterThan(0);
+  expect(inService().isReached(stalled)).toBe(true);
+  const lacking = { ...stalled, quorums: [{ n: 1, w: 1, r: 1 }], rebalance: { moving: 1, waitsFor: ["dn-2"] } };
+  expect(inService().isReached(lacking)).toBe(false);
+  expect(inService().obstacle(lacking)?.code).toBe("CLUSTER_WAITING");
+});
+
 test("a recovery that lowers N is in service before any copy is verified", async () => {
   await start({ n: 3, w: 3, r: 1, changingMax: 1 });
   spyOn(CopyVerifier.prototype, "isIntact").mockReturnValue(new Promise(() => {}));

@@ -151,16 +151,22 @@ export function restored(numbers: readonly NodeNumber[]): Goal {
 
 /**
  * No partition depends on a dead DataNode any more, and all have the quorum of the policy. Partitions with more survivors than
- * that needs are not awaited: they serve while their copies are verified (P65).
+ * that needs are not awaited: they serve while their copies are verified (P65). Nor is a drain, for the same reason.
  */
 export function inService(): Goal {
   const isReached = ({ nodes, policy, quorums, rebalance }: StatusReply): boolean => {
     if (nodes.some(({ node }) => standingOf(node) === Standing.DEAD)) return false;
     const awaited = quorums.filter(({ n }) => n <= policy.n);
-    if (awaited.length === quorums.length) return Boolean(policy.sinceMs) && !rebalance?.moving;
+    const isDraining = nodes.some(({ node, partitions }) => standingOf(node) === Standing.DRAINING && partitions > 0);
+    if (awaited.length === quorums.length && !isDraining) return Boolean(policy.sinceMs) && !rebalance?.moving;
     return awaited.every(({ n, w, r }) => n === policy.n && w === policy.w && r === policy.r);
   };
-  return { isReached, usesReports: false };
+  const obstacle = (status: StatusReply): QdfsError | undefined => {
+    const blocked = blockedMove(status);
+    const hint = "keep all disks. `qdfs doctor` says what the cluster needs. Then run this command again, to finish the recovery";
+    return blocked && new QdfsError(blocked.code, blocked.message, { hint });
+  };
+  return { isReached, usesReports: false, obstacle };
 }
 
 /** Every partition has this quorum. `isReached` throws CONFLICT if somebody sets another one. */
