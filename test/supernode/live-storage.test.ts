@@ -49,7 +49,9 @@ describe("a DataNode with shards", () => {
     cluster.runtime.advance(25_000);
     expect((await statusOf(cluster)).nodes[6]).toMatchObject({ partitions: 0, mayHoldShards: !toCopies });
     if (!toCopies)
-      await expect(cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)))).rejects.toThrow("may still hold shards");
+      await expect(cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)))).rejects.toThrow(
+        /may still hold shards.* wiped or lost, run: qdfs remove --dead dn-7$/,
+      );
     cluster.restart(7);
     cluster.runtime.advance(12_000);
     expect(cluster.member(7).store.shardUsage().shards).toBe(0);

@@ -38,7 +38,7 @@ export function copyFindings(observations: Observations): readonly DoctorFinding
     ...sameNames(observations),
     ...exposed(observations, live, away),
     ...exposedHosts(observations, live),
-    ...noSpare(observations),
+    ...noSpare(observations, away),
   ];
 }
 
@@ -296,7 +296,7 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
   ];
 }
 
-function noSpare(observations: Observations): readonly DoctorFinding[] {
+function noSpare(observations: Observations, away: readonly NodeNumber[]): readonly DoctorFinding[] {
   const { map } = observations;
   const { n } = map.policy;
   const nodes = placeable(map).length;
@@ -304,5 +304,7 @@ function noSpare(observations: Observations): readonly DoctorFinding[] {
   if (nodes > Math.max(n, shards)) return [];
   const parts = nodes > n ? `${shards} shards of each large chunk, lost shards` : `${formatCopies(n)} of each file, lost copies`;
   const what = `there is no spare DataNode: with ${formatMany(nodes, "DataNode")} and ${parts} cannot be re-created elsewhere`;
-  return [finding("no-spare", "note", what, { fix: n === 1 ? moreCopies(map, 1) : [addition(map)] })];
+  // `exposed` then advises three copies, so the spare is the fourth disk.
+  const needsCopies = n === 1 || (n === 2 && away.length === 0);
+  return [finding("no-spare", "note", what, { fix: needsCopies ? moreCopies(map, 1) : [addition(map)] })];
 }

@@ -23,12 +23,13 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput):
   const aged = keepForMs === 0 ? "" : `when the file changes and they were replaced more than ${formatDuration(keepForMs)} ago, `;
   const grace = formatDuration(tombstoneGraceMs(policy));
   const sooner = policy.autoPurge ? "; sooner if a disk runs low" : "";
+  const newer = keepVersions === 1 ? "a newer version exists" : `${keepVersions} newer versions exist`;
   const rows: Reclaimable[] = [
     {
       why: "old-versions",
       count: live.oldVersions,
       sizeBytes: (live.storedBytes - live.sizeBytes) * n,
-      when: `${aged}once ${keepVersions} newer versions exist, or when the file is erased from the trash${sooner}${KEPT}`,
+      when: `${aged}once ${newer}, or when the file is erased from the trash${sooner}${KEPT}`,
     },
     {
       why: "trash",

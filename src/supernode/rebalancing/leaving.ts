@@ -210,6 +210,12 @@ export class LeavingNodes {
 
 function holdsShards(node: Node): QdfsError {
   const name = nodeName(node.number);
+  if (standingOf(node) === Standing.DRAINING && node.state === NodeState.DOWN) {
+    const why = "it is down, and cannot confirm that it is empty, even if its drain has finished";
+    const wiped = shellCommand`If its disk is wiped or lost, run: qdfs remove --dead ${name}`;
+    const intact = shellCommand`If it still has its disk, start it, and wait until it is drained (qdfs drain ${name})`;
+    return new QdfsError("WRONG_STATE", `${name} may still hold shards: ${why}. ${intact}. ${wiped}`);
+  }
   const advice = standingOf(node) === Standing.DRAINING ? "wait until it is drained" : "drain it first";
   const running = node.state === NodeState.DOWN ? ", for which it must run" : "";
   const dead = `, or, if it will never come back, ${shellCommand`qdfs remove --dead ${name}`}`;

@@ -137,6 +137,11 @@ describe("the diagnosis", () => {
     expect(isHealthy(findings({ nodes: 3 }))).toBe(true);
   });
 
+  test("two DataNodes get the same advice on copies from both notes", () => {
+    const world = { nodes: 2, n: 2, w: 2, r: 1 };
+    expect(found(world, "no-spare").fix).toEqual([expect.stringContaining("add 2 DataNodes"), found(world, "exposed").fix[1]]);
+  });
+
   test("a single DataNode is told to grow, because a larger quorum would be refused", () => {
     const world = { nodes: 1, n: 1, w: 1, r: 1 };
     expect(found(world, "exposed").fix).toEqual([
