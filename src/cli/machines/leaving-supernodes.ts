@@ -15,7 +15,7 @@ import { lastAddressOf, partitionsLosingWrites } from "../../core/cluster/member
 import { isListed } from "../../core/doctor/launch.ts";
 import { ledStatus, type Observations } from "../../core/doctor/observations.ts";
 import { loneSurvivor, observedSuperNodes } from "../../core/doctor/supernodes.ts";
-import type { ClusterMap, Node } from "../../core/wire/messages.ts";
+import type { ClusterMap, Node, VacateReply } from "../../core/wire/messages.ts";
 import { localRepair } from "./local-repair.ts";
 
 /**
@@ -65,6 +65,28 @@ export function whyDiskIsNeeded(observations: Observations, node: Node): string 
   const others = observedSuperNodes(observations).filter(({ address, silence }) => address !== beside.address && !silence);
   if (isMajority(map, (number) => others.some((other) => other.number === number))) return undefined;
   return `the cluster needs the SuperNode at ${beside.address}, and its machine has no other disk for it`;
+}
+
+/**
+ * What a replacement that begins with `continueWithoutDisks` would do. Undefined if that step does not apply, or with an erasure
+ * code, because only a leader knows whether shards would be lost. Pure.
+ * @throws QdfsError as silentNodes
+ */
+export function planWithoutLeader(
+  observations: Observations,
+  targets: readonly Target[],
+): { readonly failed: readonly Node[]; readonly loss: VacateReply; readonly remark: string } | undefined {
+  const { map } = observations;
+  const survivor = loneSurvivor(observations);
+  if (survivor === undefined || map.storage) return undefined;
+  const failed = silentNodes(observations, targets);
+  const silent = observedSuperNodes(observations).flatMap(({ number, name }) => (number === survivor.number ? [] : [name]));
+  if (failed.length < silent.length) return undefined;
+  const numbers = failed.map(({ number }) => number);
+  const first = `no SuperNode leads, so ${survivor.name} would first continue without ${andList(silent)}`;
+  const purging = map.policy.autoPurge ? ", and one that is too small may make the cluster purge its trash and old versions" : "";
+  const remark = `${first}. New disks are checked only then${purging}`;
+  return { failed, loss: { losing: partitionsLosingWrites(map, numbers), shardLoss: "" }, remark };
 }
 
 /**

@@ -4,8 +4,9 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
+import { accountsOf, machineOf } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
-import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, Standing } from "../../../core/wire/messages.ts";
 import { formatLeavePlan, leaveProgress, leaveRow } from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";
@@ -73,6 +74,7 @@ export class DrainCommand extends ClientCommand {
       const { mapVersion } = await waitFor(client, output, drained(number), leaveProgress(number));
       const { untilSuperNodeLeft } = await import("../../machines/leaving-supernodes.ts");
       await untilSuperNodeLeft(client, client.map, number, output);
+      await nameDisk(output, client.map, number);
       output.row(
         { ...row, state: "drained", mapVersion },
         `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,
@@ -80,4 +82,12 @@ export class DrainCommand extends ClientCommand {
       return Exit.DONE;
     });
   }
+}
+
+/** Only the machines of `qdfs server` have accounts. */
+async function nameDisk(output: Output, map: ClusterMap, number: number): Promise<void> {
+  const node = map.nodes.find((one) => one.number === number);
+  if (node === undefined || accountsOf(map, machineOf(node)).length === 0) return;
+  const { describeDisk } = await import("../../machines/which-disk.ts");
+  output.notice(await describeDisk(node));
 }

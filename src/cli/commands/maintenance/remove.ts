@@ -103,7 +103,7 @@ export class RemoveCommand extends ClientCommand {
       const status = this.dead ? await waitForRebuild(client, output, rebuild, leaveProgress(number)) : undefined;
       const { untilSuperNodeLeft } = await import("../../machines/leaving-supernodes.ts");
       await untilSuperNodeLeft(client, before, number, output);
-      await adviseOnDisk(output, before, number, this.acceptLoss || formatLoss(reply) !== "");
+      await adviseOnDisk(output, before, number, this.dead, this.acceptLoss || formatLoss(reply) !== "");
       const fields = { ...row, state: "removed", ...lackingFields(status) };
       output.row(fields, `${name} was removed${formatLacking(status)}`);
       return Exit.DONE;
@@ -139,7 +139,13 @@ async function awaitMovingSuperNode(client: Client, number: number): Promise<voi
 }
 
 /** A disk of `qdfs server` also holds the machine's token, and perhaps the cluster key. */
-async function adviseOnDisk(output: Output, before: ClusterMap, number: number, mayHoldLostData: boolean): Promise<void> {
+async function adviseOnDisk(
+  output: Output,
+  before: ClusterMap,
+  number: number,
+  isDead: boolean,
+  mayHoldLostData: boolean,
+): Promise<void> {
   const node = before.nodes.find((one) => one.number === number);
   const machine = node && machineOf(node);
   if (node === undefined || machine === undefined || accountsOf(before, machine).length === 0) return;
@@ -147,6 +153,8 @@ async function adviseOnDisk(output: Output, before: ClusterMap, number: number, 
     return output.notice(shellCommand`that was the last disk of ${machine}. If the machine leaves, run: qdfs retire ${machine}`);
   const { formatSecretsLeft } = await import("../../machines/departure.ts");
   const hadSuperNode = superNodesOn(before, machine).length > 0;
+  const { describeDisk, formatDiskId } = await import("../../machines/which-disk.ts");
+  output.notice(isDead ? formatDiskId(node) : await describeDisk(node));
   output.notice("take its directory off the list first, or the empty disk joins again as a new DataNode");
   output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true, mayHoldLostData }));
 }

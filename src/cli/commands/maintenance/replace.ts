@@ -21,7 +21,7 @@ import { lastAddressOf } from "../../../core/cluster/membership/replacement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
-import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Node, StatusReply, VacateReply } from "../../../core/wire/messages.ts";
 import { formatLoss, formatRebuilt, lackingFields, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom, describeNeededDisks } from "../../administration/room-check.ts";
 import { waitForRebuild } from "../../administration/wait.ts";
@@ -75,6 +75,7 @@ export class ReplaceCommand extends ClientCommand {
       const targets = selectors.map((select) => select(client.map));
       const ports = { client, runtime: realRuntime("quiet") };
       const before = await client.examine(0, 1);
+      if (await this.#showPlanWithoutLeader(output, before, targets)) return Exit.DONE;
       await this.#rebuildSuperNode(output, before, targets);
       const failed = await failedNodes(ports, targets).catch(async (error: unknown) => {
         // The SuperNode of a failed disk still answers for some seconds, until its machine ends it.
@@ -84,12 +85,7 @@ export class ReplaceCommand extends ClientCommand {
       });
       const nodes = failed.map(({ number }) => number);
       const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
-      const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
-      const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
-      const plan =
-        failed.length === 0
-          ? `nothing of ${andList(names)} is left to replace`
-          : `to be replaced: ${places}${formatLoss(loss, before.map)}`;
+      const { row, plan } = this.#describePlan(failed, loss, before.map);
       for (const line of await describeNeededDisks(client, nodes)) output.notice(line);
       await checkRoom(client, output, (map) => withSuccessors(map, nodes), { onlyWarn: true });
       if (dryRun) {
@@ -114,6 +110,27 @@ export class ReplaceCommand extends ClientCommand {
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), formatRebuilt(status)].join("; "));
       return Exit.DONE;
     });
+  }
+
+  #describePlan(failed: readonly Node[], loss: VacateReply, map: ClusterMap) {
+    const { name, moreNames, dryRun } = this;
+    const nodes = failed.map(({ number }) => nodeName(number));
+    const row = { name, dryRun, nodes, losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
+    if (failed.length === 0) return { row, plan: `nothing of ${andList([name, ...moreNames])} is left to replace` };
+    const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
+    return { row, plan: `to be replaced: ${places}${formatLoss(loss, map)}` };
+  }
+
+  /** A dry run must not make a SuperNode the leader, so it plans from the map. Returns whether it has done so. */
+  async #showPlanWithoutLeader(output: Output, observations: Observations, targets: readonly Target[]): Promise<boolean> {
+    if (!this.dryRun) return false;
+    const { planWithoutLeader } = await import("../../machines/leaving-supernodes.ts");
+    const planned = planWithoutLeader(observations, targets);
+    if (planned === undefined) return false;
+    const { row, plan } = this.#describePlan(planned.failed, planned.loss, observations.map);
+    output.notice(planned.remark);
+    output.row({ ...row, state: "planned" }, plan);
+    return true;
   }
 
   /**
@@ -167,12 +184,14 @@ async function formatOldDisks(
   mayHoldLostData: boolean,
 ): Promise<string> {
   const { formatSecretsLeft, keepsAccountsOf } = await import("../../machines/departure.ts");
-  const nodes = failed.filter((node) => machineOf(node) === machine).map(({ number }) => number);
-  return formatSecretsLeft({
+  const { formatDiskId } = await import("../../machines/which-disk.ts");
+  const own = failed.filter((node) => machineOf(node) === machine);
+  const secrets = formatSecretsLeft({
     machine,
-    nodes,
+    nodes: own.map(({ number }) => number),
     hadSuperNode: superNodesOn(before, machine).length > 0,
     keepsAccounts: keepsAccountsOf(machine, before, after),
     mayHoldLostData,
   });
+  return [...own.map(formatDiskId), secrets].join("\n");
 }

@@ -21,10 +21,11 @@ import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { formatAddedDisks } from "./added-disks.ts";
 import { isMember } from "./directories.ts";
+import { formatAwaited } from "./directory-advice.ts";
 import { dataNodeAddress, incompleteMachines, isSlotAddress, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
-import { hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
+import { goneDirectories, hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
 import { parseToken, predecessorAccounts, renameAccounts } from "./machine-accounts.ts";
 import { copiesFor, countDisks } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
@@ -127,10 +128,11 @@ export class ClusterTasks {
   }
 
   /** `map` is the first one of this start, so this machine's new directories have not joined yet. */
-  #reportAddedDisks({ nodes, policy }: ClusterMap): void {
+  #reportAddedDisks(map: ClusterMap): void {
+    const { nodes, policy } = map;
     const { list, quorum, say } = this.#options;
     const { record, directories } = this.#member.state;
-    const count = countDisks(list) - nodes.length;
+    const count = countDisks(list) - nodes.length - goneDirectories(map, directories).length;
     if (record.isFounding || count <= 0) return;
     const dataNodes = directories.flatMap((directory) => directory.dataNodes);
     const wanted = Math.max(policy.n, parseQuorumSpec(quorum).n);
@@ -192,10 +194,7 @@ export class ClusterTasks {
     const addsCopies = isGrowing && map.policy.n < parseQuorumSpec(this.#options.quorum).n;
     const what = state.record.isFounding ? "S3 starts" : addsCopies ? "the cluster adds copies" : "--storage is applied";
     const isWaiting = missing.length > 0 && (state.record.isFounding || addsCopies || this.#onComplete !== undefined);
-    this.#log.note(
-      "missing",
-      isWaiting ? `${what} when all servers have joined. Waiting for those of ${andList(missing)}` : undefined,
-    );
+    this.#log.note("missing", isWaiting ? formatAwaited(what, missing, goneDirectories(map, state.directories)) : undefined);
     if (missing.length > 0 || this.#awaitsFurtherSuperNodes()) return;
     if (isGrowing) await this.#addCopies(state, client, map);
     await this.#onComplete?.(client);

@@ -8,6 +8,7 @@ import { formatDuration } from "../../../core/base/units.ts";
 import type { ReadyLine } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "../restart-loop.ts";
+import { withoutTokenAdvice } from "./directory-advice.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 60_000 };
 
@@ -39,7 +40,7 @@ export class KeptServer {
       },
       onRestart: ({ hadStarted, reason, pauseMs }) =>
         say(
-          `${this.#name} in ${path} ${hadStarted ? "ended" : "did not start"} (${reason}); the next attempt is in ${formatDuration(pauseMs)}`,
+          `${this.#name} in ${path} ${hadStarted ? "ended" : "did not start"} (${withoutTokenAdvice(reason)}); the next attempt is in ${formatDuration(pauseMs)}`,
         ),
       onGiveUp: ({ message }) => say(`${this.#name} in ${path} ended (${message}); it stays down`),
     });

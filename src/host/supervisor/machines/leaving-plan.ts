@@ -23,6 +23,12 @@ export function isLeavingDisk(map: ClusterMap, diskId: string): boolean {
   return map.nodes.some((node) => node.diskId === diskId && standingOf(node) === Standing.DRAINING) || isRemovedDisk(map, diskId);
 }
 
+/** The paths of the DataNodes that are still listed, although they have left the map. */
+export function goneDirectories({ gone }: ClusterMap, directories: readonly Directory[]): readonly string[] {
+  const members = directories.flatMap(({ dataNodes }) => dataNodes.filter(isMember));
+  return members.filter((one) => gone?.some(({ diskId }) => diskId === diskIdOf(one))).map(({ path }) => path);
+}
+
 /** Whether the cluster has gone on without this SuperNode, whose HOST:PORT is `address`. The map must be the leader's. */
 export function isRemovedSuperNode(map: ClusterMap, superNode: ServerDirectory, address: string): boolean {
   return map.members?.length ? memberWith(map, diskIdOf(superNode)) === undefined : !map.supernodes.includes(address);

@@ -8,7 +8,6 @@ import { createHash } from "node:crypto";
 import type { Client } from "../../../client/client.ts";
 import { ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
-import { shellCommand } from "../../../core/base/shell.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../../core/base/units.ts";
 import { type DiskProblem, formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
@@ -19,6 +18,7 @@ import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
+import { formatHeld, formatRemoved, formatUnlisted, whyNotReplaced } from "./directory-advice.ts";
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
 import { vouchFor } from "./founding.ts";
 import { hasFurtherMember } from "./further-plan.ts";
@@ -245,13 +245,11 @@ export class MachineServers {
     const hadDisk = ({ dataNodes }: Directory): boolean => dataNodes.some(({ place }) => disk && record.disks?.[place] === disk);
     const former = portOffset === 0 ? record.superNodeIn : directories.find(hadDisk)?.path;
     const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `${name} does not answer, and ${why}`);
-    const home = this.#usable().find(({ path }) => path === former);
-    if (home === undefined) throw refusal(`${former ?? "its directory"} is not usable. Mount an empty, writable disk there`);
-    if ([home.superNode, ...home.further].some(isMember))
-      throw refusal(`${home.path} still holds its data. See the log of the server`);
-    const addresses = home.dataNodes.map((one) => this.#addressOf(one));
-    if (!addresses.some((address) => replaced.includes(address)))
-      throw refusal(`it was in ${home.path}. Replace that disk first`);
+    const home = directories.find(({ path }) => path === former);
+    if (home === undefined) throw refusal(formatUnlisted(former));
+    const isNamed = home.dataNodes.some((one) => replaced.includes(this.#addressOf(one)));
+    const why = whyNotReplaced(home, isNamed);
+    if (why !== undefined) throw refusal(why);
     return home;
   }
 
@@ -318,7 +316,7 @@ export class MachineServers {
   async #admitDataNode(client: Client, map: ClusterMap, directory: ServerDirectory): Promise<void> {
     const { own, port } = this.#options;
     const { path, place, identity } = directory;
-    if (isMember(directory) || !this.#isDue(directory)) this.#log.note(place, undefined);
+    if (isMember(directory) || !this.#isDue(directory)) this.#log.note(place, formatRemoved(map, directory));
     if (!this.#isDue(directory) || (isMember(directory) && !this.#lacksKeys(directory))) return;
     const { slots, token } = this.#state.record;
     const slot = slots[place] ?? 0;
@@ -456,11 +454,6 @@ export class MachineServers {
     this.#servers.set(place, server);
     return server;
   }
-}
-
-function formatHeld(path: string, member: string): string {
-  const way = `If its disk is not mounted, mount it. If the disk is new, run: ${shellCommand`qdfs replace ${member}`}`;
-  return `${path} is empty, but should hold ${member}. ${way}`;
 }
 
 /** The disks of one listed machine form one failure domain. A host name can be longer than a host ID. */
