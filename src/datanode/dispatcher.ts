@@ -189,6 +189,8 @@ export class Dispatcher {
   }
 
   #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, caller?: Caller): void {
+    if (this.#parts.alarms.isRaised("refused", ""))
+      throw new QdfsError("SHUTTING_DOWN", `${nodeName(this.#parts.maps.self)} is stopping, because its disk is refused`);
     const fields: RequestBody = body;
     const asked = field === undefined ? undefined : fields[field];
     if (field === undefined || !asked) throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");

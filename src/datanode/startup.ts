@@ -11,6 +11,7 @@ import type { NodeStore } from "../core/datanode-ports.ts";
 import { PROBE_MS } from "../core/limits.ts";
 import type { Runtime } from "../core/ports.ts";
 import type { JoinRequest } from "../core/wire/messages.ts";
+import type { Workers } from "../core/workers/workers.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { ClockCheck } from "./health/clock-check.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
@@ -21,6 +22,12 @@ import type { SuperNodes } from "./membership/supernodes.ts";
 import type { CatchUp } from "./repair/catch-up.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { Witness } from "./replica/witness.ts";
+
+/**
+ * A refused DataNode waits this long for a leader, because nobody else may know of the refusal, and an election is likely when
+ * machines have just come back. It answers no requests meanwhile (dispatcher.ts).
+ */
+const REPORT_REFUSAL_MS = 2_000;
 
 export interface StartupParts {
   readonly runtime: Runtime;
@@ -37,6 +44,7 @@ export interface StartupParts {
   readonly alarms: Alarms;
   readonly clockCheck: ClockCheck;
   readonly heartbeats: Heartbeats;
+  readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -69,7 +77,7 @@ export class Startup {
 
   /** Ends the process. If the disk was refused, this first records the refusal, and reports it to the SuperNode. */
   end(error: unknown): void {
-    const { alarms, heartbeats, onFatal, replica, runtime } = this.#parts;
+    const { alarms, heartbeats, onFatal, replica, runtime, witness, workers } = this.#parts;
     if (!(error instanceof QdfsError) || error.code !== "DISK_REFUSED") {
       onFatal(error);
       return;
@@ -78,7 +86,9 @@ export class Startup {
     // If the disk is full or broken, nothing is recorded. The next start is then refused by the others.
     const written = replica.write({ refused: error.message }).catch(() => undefined);
     alarms.raise("refused", "", error.message);
-    const noted = withTimeout(runtime.timers, PROBE_MS, Promise.all([written, heartbeats.send(true)]));
+    witness.withdraw();
+    workers.stop();
+    const noted = withTimeout(runtime.timers, REPORT_REFUSAL_MS, Promise.all([written, heartbeats.signOff(REPORT_REFUSAL_MS)]));
     this.#refusal = { error, noted };
     void noted.then(() => onFatal(error));
   }

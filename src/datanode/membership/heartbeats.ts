@@ -3,6 +3,8 @@
  * do not depend on them: a member serves even if no SuperNode answers.
  */
 
+import { deadline } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
@@ -186,9 +188,19 @@ export class Heartbeats {
     }
   }
 
-  async stop(): Promise<void> {
+  /** Ends the regular heartbeats, and sends a last one. That is repeated for up to `retryMs` while no SuperNode takes it. */
+  async signOff(retryMs: number): Promise<void> {
+    const isLate = deadline(this.#runtime.clock, retryMs);
     this.#worker.stop();
     await this.send(true);
+    while (this.#lost && !isLate()) {
+      await sleep(this.#runtime.timers, HEARTBEAT_MS);
+      await this.send(true);
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.signOff(0);
     this.#supernodes.close();
   }
 }

@@ -83,6 +83,11 @@ export class Witness implements DiskWitness {
     this.#isServing = true;
   }
 
+  /** Call this when the disk is refused, so that no further DataNode records this incarnation. */
+  withdraw(): void {
+    this.#isServing = false;
+  }
+
   commits(): number {
     return this.#isServing ? this.#store.commits : 0;
   }
