@@ -9,7 +9,7 @@ import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { isReplica } from "../../../src/core/cluster/map/map.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
-import { shardName } from "../../../src/core/wire/stripe.ts";
+import { shardBytesOf, shardName } from "../../../src/core/wire/stripe.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { ChunkBuffers } from "../../../src/datanode/chunks/chunk-buffers.ts";
 import { ChunkStore } from "../../../src/datanode/chunks/chunk-store.ts";
@@ -111,7 +111,7 @@ export class Cluster {
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {}, raise: () => {}, clear: () => {} },
-      repairSpace: { reserve: () => {} },
+      repairSpace: { reserve: () => {}, spaceForShard: (_chunk, stripe) => ({ repairBytes: shardBytesOf(stripe) }) },
       copyFaults: { damaged: () => {}, repaired: () => {} },
       onFatal: (error) => Promise.reject(error),
     };
