@@ -39,7 +39,7 @@ test.each([
 });
 
 test.each([
-  ["it has only ever heard one of three", "reader", [1], [1], "WRONG_STATE"],
+  ["it has only ever heard one of three", "reader", [1], [1], "OUTCOME_UNKNOWN"],
   ["the DataNodes have failed since it started", "reader", [1, 2], [], undefined],
   ["the DataNodes answer before their first heartbeats", "reader", [], [2, 3], undefined],
   ["a DataNode needs new keys", "datanode", [], [], undefined],

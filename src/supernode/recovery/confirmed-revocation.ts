@@ -16,7 +16,7 @@ import type { Nodes } from "../membership/nodes.ts";
 /**
  * Checks, after an account was revoked, that this SuperNode has reached so many replicas of a set that one of them would know of
  * any recovery (P17). The accounts of DataNodes are exempt, because they are revoked in order to bring DataNodes back.
- * @throws QdfsError WRONG_STATE
+ * @throws QdfsError OUTCOME_UNKNOWN
  */
 export async function confirmRevocation(
   { name, role }: Account,
@@ -38,8 +38,9 @@ export async function confirmRevocation(
     if ((await nodes.newerMap(node, QUORUM_TIMEOUT_MS)) === undefined) unheard.delete(node);
   };
   await Promise.all([...unheard].map((node) => ask(node).catch(ignoreFailure)));
+  for (const node of unheard) if (hasSentHeartbeat(node)) unheard.delete(node);
   if (isConfirmed()) return;
   const why = `without ${andList([...unheard].map(nodeName))}, this SuperNode cannot tell whether a recovery has replaced it`;
   const hint = "when those DataNodes are back, run `qdfs token ls`, and revoke it again if it is listed";
-  throw new QdfsError("WRONG_STATE", `${name} is revoked for now, but that may not last: ${why}`, { hint });
+  throw new QdfsError("OUTCOME_UNKNOWN", `${name} is revoked for now, but that may not last: ${why}`, { hint });
 }

@@ -153,8 +153,8 @@ export class Operator {
     return await Promise.race(this.members().map((member) => revoke(member.removeAccount({ name }))));
   }
 
-  /** `explains` and `explainsNotFound` say which maps explain an answer. Resolves with false if the outcome is unknown. */
-  async #call<T>(what: string, call: Promise<T>, explains: (answer: T) => Test, explainsNotFound?: Test): Promise<boolean> {
+  /** `explains` and `explainsGone` say which maps explain an answer. Resolves with false if the outcome is unknown. */
+  async #call<T>(what: string, call: Promise<T>, explains: (answer: T) => Test, explainsGone?: Test): Promise<boolean> {
     const { history } = this.#maps;
     const from = history.length - 1;
     const check = (test: Test | undefined, of: string, answer: string): boolean => {
@@ -167,7 +167,9 @@ export class Operator {
       return check(explains(await call), what.endsWith("--dry-run") ? "I15" : "I13", "done");
     } catch (error) {
       const code = codeOf(error);
-      if (!UNDECIDED.has(code)) return check(code === "NOT_FOUND" ? explainsNotFound : undefined, "I15", messageOf(error));
+      // A sole voter that hears no DataNode says that the token is revoked "for now", so a map must show that, too.
+      const saysGone = code === "NOT_FOUND" || code === "OUTCOME_UNKNOWN";
+      if (!UNDECIDED.has(code)) return check(saysGone ? explainsGone : undefined, "I15", messageOf(error));
       this.#trace.event(`operator: ${what}: ${code}: ${messageOf(error)}`);
       return false;
     }
