@@ -67,7 +67,8 @@ function depthFor({ dead, before }: Rebuild, { nodes, policy, storage }: StatusR
     return survivors >= policy.n && survivors !== from?.nodes.length;
   });
   if (isNotRebuilt || (storage && thinStripes(storage) > 0)) return "everything";
-  // After a restart, a DataNode remembers only its damaged chunks. One may have restarted unseen if an earlier command began this.
+  // After a restart, a DataNode remembers only its damaged chunks. One may have restarted unseen if an earlier command began
+  // this.
   const isResumed = dead.length === 0 || dead.some((node) => deadOf(before).has(node));
   const hasRestarted = nodes.some(({ node }) =>
     before.nodes.some(({ number, run }) => number === node.number && run?.id !== node.run?.id),

@@ -42,7 +42,9 @@ export function fitsAsPrevious(history: readonly Version[], current: Version): b
   return headCodec.encode({ ...headAlone(current), history }).length <= WITH_PREVIOUS_BYTES_MAX;
 }
 
-/** How many old versions a file keeps if all are like this one. Undefined unless its chunks make that fewer than `keepVersions`. */
+/**
+ * How many old versions a file keeps if all are like this one. Undefined unless its chunks make that fewer than `keepVersions`.
+ */
 export function reducedVersionCount(like: Version, keepVersions: number): number | undefined {
   const sizeBytes = historyBytes(like);
   if (like.extents.length === 0 || fitsHistory(keepVersions, keepVersions * sizeBytes, like)) return undefined;

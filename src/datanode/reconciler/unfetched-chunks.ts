@@ -1,6 +1,6 @@
 /**
- * Decides what it means that no peer could provide a chunk: an alarm, a missed write, or nothing, because no file needs the chunk.
- * That takes the head of the owning file, so the chunks of a large file are collected for a while and examined together.
+ * Decides what it means that no peer could provide a chunk: an alarm, a missed write, or nothing, because no file needs the
+ * chunk. That takes the head of the owning file, so the chunks of a large file are collected for a while and examined together.
  */
 
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
@@ -63,7 +63,8 @@ export class UnfetchedChunks {
 
   /**
    * A copy that has never arrived is an alarm only if no replica has it, and its file certainly still needs it. Only a head that
-   * was settled after the fetch shows that, because the others may have deleted the chunk after a write that this node has missed.
+   * was settled after the fetch shows that, because the others may have deleted the chunk after a write that this node has
+   * missed.
    * @returns how many of the chunks may still be needed
    */
   async #examine(owner: Path, all: readonly FailedFetch[]): Promise<number> {

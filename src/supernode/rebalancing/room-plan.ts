@@ -33,8 +33,8 @@ export function shortOfSpace(
 }
 
 /**
- * Even a rebuild that may purge prefers DataNodes on which it need not. A new disk does not get the same partitions as the old one,
- * so the other disks would otherwise fill up before they can hand anything on.
+ * Even a rebuild that may purge prefers DataNodes on which it need not. A new disk does not get the same partitions as the old
+ * one, so the other disks would otherwise fill up before they can hand anything on.
  */
 export function planMoves(map: ClusterMap, noRoom: Avoided, sparesTrash: (partition: number) => boolean): readonly Move[] {
   const tight = new Set(noRoom.forTrash);
