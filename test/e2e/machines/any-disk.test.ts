@@ -113,9 +113,12 @@ withDisks(
 
 withDisks(3, "the SuperNodes follow another --port", async (store) => {
   await store.create();
-  await store.boot("--port", "8000");
-  await store.expectReadable();
-  await store.boot();
+  // The machine is not rebooted, because DataNodes with a new address would then wait for `qdfs admit` (P35).
+  for (const port of ["8000", "7000"]) {
+    await store.machine.stop();
+    await store.machine.start([...store.list, "--port", port]).ready;
+    await store.expectReadable();
+  }
   await store.untilWhole(3);
 });
 
