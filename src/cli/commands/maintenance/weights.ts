@@ -1,13 +1,24 @@
 import { Command, Option } from "clipanion";
-import { Exit } from "../../../core/base/errors.ts";
+import { realTimers } from "../../../adapters/runtime/runtime.ts";
+import { retry } from "../../../core/base/concurrency/retry.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf, Exit } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
 import { withWeights } from "../../../core/cluster/capacity/weights.ts";
+import { HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { ClusterMap, NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import { type Output, table } from "../../output/output.ts";
+
+/** The SuperNode learns the size of a disk with its first heartbeat, which may come shortly after the server is ready. */
+const UNTIL_SIZES_ARE_KNOWN = {
+  limit: 8,
+  on: (error: unknown): boolean => codeOf(error) === "CLUSTER_WAITING" || codeOf(error) === "CLUSTER_UNREACHABLE",
+  between: (): Promise<void> => sleep(realTimers, HEARTBEAT_MS),
+};
 
 export class WeightsCommand extends ClientCommand {
   static override paths = [["weights"]];
@@ -41,7 +52,7 @@ export class WeightsCommand extends ClientCommand {
     const { rule, dryRun } = this;
     const bySize = isBySize(rule);
     const reply = await this.withClient(async (client) => {
-      const plan = await client.setWeights({ bySize, dryRun: true });
+      const plan = await retry(UNTIL_SIZES_ARE_KNOWN, () => client.setWeights({ bySize, dryRun: true }));
       const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
       const change = (map: ClusterMap): ClusterMap => withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
       await checkRoom(client, output, change, { onlyWarn: this.ignoreSpace });
