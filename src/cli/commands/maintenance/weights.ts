@@ -1,7 +1,6 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { Command, Option } from "clipanion";
-import { realTimers } from "../../../adapters/runtime/runtime.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
-import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, Exit } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
@@ -17,7 +16,7 @@ import { type Output, table } from "../../output/output.ts";
 const UNTIL_SIZES_ARE_KNOWN = {
   limit: 8,
   on: (error: unknown): boolean => codeOf(error) === "CLUSTER_WAITING" || codeOf(error) === "CLUSTER_UNREACHABLE",
-  between: (): Promise<void> => sleep(realTimers, HEARTBEAT_MS),
+  between: (): Promise<void> => sleep(HEARTBEAT_MS),
 };
 
 export class WeightsCommand extends ClientCommand {
