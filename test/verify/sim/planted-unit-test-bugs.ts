@@ -19,10 +19,12 @@ import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
+import { RESTORE_GUARD_BUGS } from "./planted-restore-bugs.ts";
 import { SHARD_BUGS } from "./planted-shard-bugs.ts";
 import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
+import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
 import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
@@ -597,6 +599,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: "test/datanode/cluster.test.ts",
   },
   ...BACKUP_UNIT_TEST_BUGS,
+  ...RESTORE_GUARD_BUGS,
   ...LISTING_BUGS,
   ...USER_UNIT_TEST_BUGS,
   ...CLAIM_UNIT_TEST_BUGS,
@@ -612,6 +615,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
   ...SYNC_UNIT_TEST_BUGS,
+  ...TREE_GUARD_BUGS,
   ...MIRROR_UNIT_TEST_BUGS,
   ...RANGE_UNIT_TEST_BUGS,
   ...DIRECT_UNIT_TEST_BUGS,

@@ -38,6 +38,7 @@ const [first, second, third] = [saved(1), saved(2), saved(3)];
 const marker = (number) => saved(number, { kind: "deleted", sizeBytes: 0 });
 const [newer, deletion] = [original(saved(8)), original(marker(9))];
 const [empty, held] = [saved(1, { sizeBytes: 0 }), saved(1, HELD)];
+const unchecked = saved(1, { checksum: "" });
 
 function plan(versions, stored, { path = "/b/a", overwrite = false, ...settings } = {}) {
   return planFile({ path, versions }, stored, { ...defaultSettings(0), ...settings }, overwrite, NOW_MS);
@@ -91,6 +92,8 @@ test.each([
   ["was only touched", [first], [original(first, { modifiedAtMs: 2 })], {}, { repair: "1 now" }],
   ["has other content", [first], [newer], {}, { difference: DIFFERS }],
   ["has other content, with --overwrite", [first, second], [newer], OVERWRITE, { writes: "2 now", skipped: 1 }],
+  ["has no checksum, and the same size", [unchecked], [original(unchecked)], {}, { repair: "1 now" }],
+  ["has no checksum, and another size", [unchecked], [original(unchecked, { sizeBytes: 2 })], {}, { difference: DIFFERS }],
   ["has another mode", [first], [original(first, { mode: 0o600 })], {}, { difference: DIFFERS }],
   ["has become a link", [first], [original(first, { kind: Kind.LINK })], {}, { difference: DIFFERS }],
   ["was deleted", [first], [deletion, original(first)], {}, { writes: "1 now" }],

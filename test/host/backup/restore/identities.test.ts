@@ -1,0 +1,95 @@
+/** Which keys and users a restore brings back, and which secrets it recognizes as revoked. */
+import { expect, test } from "bun:test";
+import { claimOf, emptyRecord, provisionRegister, withClaims } from "../../../../src/frontends/buckets/provision-record.ts";
+import { addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
+import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
+import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
+import { replaceDeclared } from "../../../../src/host/backup/settings/declared-users.ts";
+import { planIdentities } from "../../../../src/host/backup/settings/identities.ts";
+import { restoreProvisionRecord } from "../../../../src/host/backup/settings/saved-record.ts";
+import { UserHistory, withRestoredUsers } from "../../../../src/host/backup/settings/user-history.ts";
+import { openSite } from "../save/site.ts";
+import { bucketWith, CONTEXT, KEY, NOW_MS, policyText, settingsWith, statement, usersWith } from "./saved.ts";
+
+const SECURE = { isSecure: true };
+const DENIED_BY_NAME = { buckets: [bucketWith([statement("Deny", "docs/*", { Principal: { AWS: KEY.name } })])] };
+const withKey = (fields = {}) => ({ keys: [{ ...KEY, ...fields }] });
+
+test.each([
+  ["is missing", withKey(), {}, 1, 0],
+  ["is already there", withKey(), withKey(), 0, 0],
+  ["has expired", withKey({ untilMs: NOW_MS - 1 }), SECURE, 0, 0],
+  ["expires later", withKey({ untilMs: NOW_MS + 1 }), SECURE, 1, 0],
+  ["has another secret here", withKey(), withKey({ secretKey: "a-rotated-secret" }), 0, 1],
+  ["would get to write in an open store", withKey({ role: "reader" }), {}, 0, 1],
+  ["would lose its prefix in an open store", withKey({ prefixes: ["/docs"] }), {}, 0, 1],
+  ["would never expire in an open store", withKey({ untilMs: NOW_MS + 1 }), {}, 0, 1],
+  ["would escape a Deny in an open store", { ...withKey(), ...DENIED_BY_NAME }, {}, 0, 1],
+])("the plan for a saved key that %s", async (_, saved, present, restoredCount, leftOutCount) => {
+  const admin = { client: { timeMs: () => NOW_MS, accounts: async () => [] }, runtime: CONTEXT };
+  const plan = await planIdentities(admin, settingsWith({ ...SECURE, ...saved }), settingsWith(present), undefined);
+  expect(plan.keys).toHaveLength(restoredCount);
+  expect(plan.leftOut).toHaveLength(leftOutCount);
+});
+
+const [OLD, SAVED, NEW] = ["the-old-secret", "the-saved-secret", "the-new-secret"];
+const anna = (secret: string, ...changes) => usersWith(addUser("anna", secret), ...changes);
+
+/** The record of a store whose provisioning file has given this secret to anna. */
+function recordOf(secret: string, salt = "saved") {
+  const claim = claimOf({ salt }, "users", "anna", "secret-key", secret);
+  return withClaims(emptyRecord(salt), undefined, [{ ...claim, isApplied: true }]);
+}
+
+const WITH_RECORD = { extras: { provisioned: recordOf(OLD) } };
+const [BY_FILE, BY_HAND] = [{ isDeclared: () => true }, { isDeclared: () => false }];
+
+test.each([
+  ["was replaced, and added again by hand", WITH_RECORD, OLD, BY_HAND, ["anna"]],
+  ["is the saved one", WITH_RECORD, SAVED, BY_HAND, []],
+  ["is new in the file", WITH_RECORD, NEW, BY_FILE, []],
+  ["is of unknown age in the file", {}, NEW, BY_FILE, ["anna"]],
+  ["is new, and was set by hand", {}, NEW, BY_HAND, []],
+  ["belongs to a disabled user", { users: anna(SAVED, setUserEnabled("anna", false)) }, SAVED, BY_HAND, ["anna"]],
+])("the revoked users, if a secret in this store %s", (_, saved, secret, provisioned, revoked) => {
+  const history = new UserHistory(settingsWith({ users: anna(SAVED), ...saved }), provisioned, undefined);
+  expect(history.revokedUsers(anna(secret), NOW_MS)).toEqual(revoked);
+});
+
+test("users and keys from an older generation count as revoked if the newer one lacks them", () => {
+  const older = settingsWith({ users: anna(OLD), keys: [KEY] });
+  const restored = withRestoredUsers({ savedAtMs: 0, salt: "salt", digests: [] }, older, 1);
+  const revokedBy = (saved) => {
+    const history = new UserHistory(saved, BY_HAND, restored);
+    const keys = [KEY, { ...KEY, name: "own", accessKey: "own" }];
+    return [...history.revokedUsers(anna(OLD), NOW_MS), ...history.revokedKeys(keys)];
+  };
+  expect(revokedBy(settingsWith())).toEqual(["anna", "app"]);
+  expect(revokedBy(older)).toEqual([]);
+});
+
+const WIDE_POLICY = putPolicy("readonly", policyText([statement("Allow", "*", { Action: "s3:*" })]));
+
+test.each([
+  ["yields to the saved one together with its policy", ["users", "policies"], SAVED, 0],
+  ["stays if the saved one needs a policy that was changed here", ["users"], OLD, 2],
+])("a declared user %s", (_, yielding, secretKey, leftOutCount) => {
+  const attach = attachPolicies({ user: "anna" }, ["readonly"]);
+  const saved = anna(SAVED, WIDE_POLICY, putPolicy("readonly", BUILT_IN_POLICIES.get("readonly").text), attach);
+  const rules = { mayYield: ({ kind }) => yielding.includes(kind), wasRemoved: () => false };
+  const { users, leftOut } = replaceDeclared(anna(OLD, WIDE_POLICY, attach), saved, rules, CONTEXT);
+  expect(users.users.get("anna")?.secretKey).toBe(secretKey);
+  expect(leftOut).toHaveLength(leftOutCount);
+});
+
+test.each([
+  ["has applied no file takes the saved one", emptyRecord("own"), recordOf(OLD)],
+  ["has applied a file keeps its own", recordOf(NEW, "own"), { ...recordOf(NEW, "own"), restored: { salt: "saved" } }],
+  ["is applying a file keeps its own", { ...emptyRecord("own"), holder: "a server" }, { salt: "own", holder: "a server" }],
+])("the provisioning record: a store that %s", async (_, own, expected) => {
+  const { client, until } = await openSite();
+  const register = provisionRegister(client);
+  await until(register.update(() => own));
+  await until(restoreProvisionRecord(client, settingsWith(WITH_RECORD), NO_USERS));
+  expect((await until(register.read())).value).toMatchObject(expected);
+});

@@ -1,0 +1,85 @@
+/** Mistakes with which a restore loses data, widens access or undoes a revocation. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+const DAMAGE = "test/host/backup/restore/damage.test.ts";
+const IDENTITIES = "test/host/backup/restore/identities.test.ts";
+const OVERWRITES = "test/host/backup/restore/overwrites.test.ts";
+const PLAN_FILE = "test/host/backup/restore/plan-file.test.ts";
+const PROTECTION = "test/host/backup/restore/protection.test.ts";
+
+export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/host/backup/restore/plan-file.ts", PLAN_FILE, [
+    ["a deleted file is not restored", "if (top.tombstone)", "if (false)", "was deleted"],
+    [
+      "a restore overlooks a lost legal hold",
+      'if (saved.headers[LOCK.HOLD] === "ON" && stored.headers[LOCK.HOLD] !== "ON")',
+      "if (false)",
+      "legal hold",
+    ],
+    [
+      "a restore takes a file of another size for the same",
+      "if (stored.tombstone || stored.sizeBytes !== saved.sizeBytes)",
+      "if (false)",
+      "no checksum",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/restore/restore-files.ts", DAMAGE, [
+    ["a restore takes a failed write for damage", "if (!isDamage(error))", "if (!(error instanceof QdfsError))", "fails once"],
+  ]),
+  ...disabledGuards("src/host/backup/settings/bucket-access.ts", PROTECTION, [
+    ["a restored bucket may lack a Deny of deletions", "if (placement.from === placement.to)", "if (false)", "is weaker"],
+    [
+      "a Deny changes its meaning in a restored copy",
+      'if (isNotResource || /[*?$]/.test(from + to) || (!keepsKeys && conditions.some(({ key }) => key === "s3:prefix")))',
+      "if (false)",
+      "is rewritten",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/settings/new-readers.ts", PROTECTION, [
+    [
+      "a restore overlooks the readers of one folder",
+      "if (isMarker(path) && patterns.some((pattern) => mayMatchBelow(pattern, resource)))",
+      "if (false)",
+      "new readers",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/settings/restore-buckets.ts", PROTECTION, [
+    ["a restore revives the policy of a revoked key", 'if (author.kind === "revoked")', "if (false)", "a revoked key"],
+  ]),
+  ...disabledGuards("src/host/backup/settings/declared-users.ts", IDENTITIES, [
+    [
+      "a declared policy does not yield to a saved built-in one",
+      "if (trial.leftOut.length === 0)",
+      "if (false)",
+      "a declared user",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/settings/identities.ts", IDENTITIES, [
+    [
+      "a restore adds keys that exist or have expired",
+      "if ((key.untilMs !== 0 && key.untilMs < nowMs) || present.keys.some((other) => isSameKey(key, other)))",
+      "if (false)",
+      "a saved key",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/settings/saved-record.ts", IDENTITIES, [
+    ["a new store does not get the saved provisioning record", "if (!hasOwnFile(own, saved))", "if (false)", "applied no file"],
+  ]),
+  ...disabledGuards("src/host/backup/settings/user-history.ts", IDENTITIES, [
+    [
+      "a revoked secret that was added by hand reads restored files",
+      "if (record !== undefined) return standingOf",
+      "if (record === null) return standingOf",
+      "the revoked users",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/settings/plan-buckets.ts", OVERWRITES, [
+    ["a blank bucket does not get its saved settings", "if (await isEmpty(buckets, pair))", "if (false)", "is blank"],
+    [
+      "a restore replaces the settings of a bucket in use",
+      'if (!rules.isReplacement || rules.hadOlderFiles || chosenBy === "somebody")',
+      "if (false)",
+      "has a file",
+    ],
+  ]),
+];
