@@ -69,6 +69,16 @@ test("the refusal of a missing claim says where to look, and that of an object d
   expect(await outcome({ policy: { name: "readonly" } })).toContain("not a name or a list of names. It has");
 });
 
+test("the log record of a sign-in has no token, whether it is accepted or refused", async () => {
+  for (const claims of [{}, { exp: 1 }]) {
+    const [token, record] = [await remote.token(claims), {}];
+    const query = { Action: "AssumeRoleWithWebIdentity", WebIdentityToken: token };
+    await world.send(undefined, { method: "POST", path: "/", query, peer: { record } });
+    expect(record).toMatchObject({ operation: query.Action });
+    expect(JSON.stringify(record)).not.toContain(token.slice(-30));
+  }
+});
+
 test("a provider that is down is not blamed for the token of another issuer", async () => {
   const sso = new SingleSignOn(
     [remote.config(), down.config({ name: "down", issuer: "known" })],

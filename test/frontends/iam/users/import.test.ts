@@ -10,6 +10,7 @@ import {
   inOrder,
   putPolicy,
   setUserEnabled,
+  updateServiceAccount,
 } from "../../../../src/frontends/iam/users/changes.ts";
 import { decodeUsers, encodeUsers } from "../../../../src/frontends/iam/users/encoding.ts";
 import { exportFile, parseExportFile } from "../../../../src/frontends/iam/users/export-file.ts";
@@ -132,6 +133,17 @@ test.each([
   ["user", inOrder(addUser("anna", "a-secret-key"), attachPolicies({ user: "anna" }, ["readwrite"])), ["anna", "plain"]],
 ])("nobody gains the permissions of an existing %s with the same name", (_, change, leftOut) => {
   expect(imported(zip(MINIO), change(NO_USERS, CONTEXT)).leftOut).toEqual(leftOut);
+});
+
+test("a repeated import leaves out only the service account that was changed meanwhile", () => {
+  const { all } = imported(zip(MINIO));
+  expect(imported(zip(MINIO), all).leftOut).toEqual([]);
+  for (const settings of [{ isEnabled: false }, { secretKey: "a-newer-secret" }, { policy: POLICY }, { expiresAtMs: 4e12 }]) {
+    const changed = updateServiceAccount("plain", settings)(all, CONTEXT);
+    const again = imported(zip(MINIO), changed);
+    expect(again.leftOut).toEqual(["plain"]);
+    expect(again.all).toBe(changed);
+  }
 });
 
 test("an import does not override a built-in policy that somebody holds", () => {

@@ -21,7 +21,6 @@ import {
 import { readUsers, UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
 import { addUser, attachPolicies, putPolicy, removePolicy, removeUser } from "../../../../src/frontends/iam/users/changes.ts";
 import { UserRegister } from "../../../../src/frontends/iam/users/register.ts";
-import { LONG } from "../../../support/long.ts";
 import { patientClient } from "../../../support/patient-client.ts";
 import { ServedS3 } from "../../s3/served.ts";
 import { POLICY, runtime, waits } from "./fixtures.ts";
@@ -111,51 +110,47 @@ test("in a secure cluster, only admins and the account of the users reach the re
   }
 });
 
-test.if(LONG)(
-  "users from the open time are in force only after exactly they were confirmed, and their clear secrets are gone",
-  async () => {
-    await using s3 = await ServedS3.start({}, (token) => serveUpS3(realRuntime("quiet"), token, 0));
-    const users = new UserAdministration(s3.client, runtime);
-    const asIfOpen = new UserRegister(s3.client, runtime, undefined);
-    const diagnosis = async () =>
-      policyFindings({ usersProblem: await usersProblem(s3.client, runtime) }).map(({ kind }) => kind);
-    await requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT);
-    await asIfOpen.change(addUser("anna", "annas-secret"), OPTIONS);
-    expect(await diagnosis()).toEqual(["users-not-adopted"]);
-    const reviewed = await users.unadopted();
-    await asIfOpen.change(addUser("intruder", "planted-secret"), OPTIONS);
-    await expect(users.list()).rejects.toThrow("qdfs user adopt");
-    await expect(users.adopt(reviewed.code)).rejects.toThrow("have changed since");
-    await users.adopt((await users.unadopted()).code, { without: ["intruder"] });
-    const secrets = async () =>
-      JSON.parse(Buffer.from(await users.export()).toString()).users.map((one) => [one.name, one.secretKey]);
-    expect([await secrets(), await users.unadopted()]).toEqual([[["anna", "annas-secret"]], undefined]);
-    expect(await diagnosis()).toEqual([]);
-    await expect(requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT)).rejects.toThrow("destroy the secret keys");
-    await requireKeepsUserSecrets(s3.client, runtime, "s3-of-up");
-    expect(await s3.client.versions(USERS)).toHaveLength(1);
-    await expect(users.discardUnadopted()).rejects.toThrow("no users are waiting");
-    await expect(users.add("s3-of-up")).rejects.toThrow("already an S3 key");
-    await expect(createS3Key(s3.client, runtime, { ...ALL, name: "anna", role: "reader" })).rejects.toThrow("is called anna");
+test("users from the open time are in force only after exactly they were confirmed, and their clear secrets are gone", async () => {
+  await using s3 = await ServedS3.start({}, (token) => serveUpS3(realRuntime("quiet"), token, 0));
+  const users = new UserAdministration(s3.client, runtime);
+  const asIfOpen = new UserRegister(s3.client, runtime, undefined);
+  const diagnosis = async () => policyFindings({ usersProblem: await usersProblem(s3.client, runtime) }).map(({ kind }) => kind);
+  expect(await requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT).catch(String)).toBeUndefined();
+  await asIfOpen.change(addUser("anna", "annas-secret"), OPTIONS);
+  expect(await diagnosis()).toEqual(["users-not-adopted"]);
+  const reviewed = await users.unadopted();
+  await asIfOpen.change(addUser("intruder", "planted-secret"), OPTIONS);
+  await expect(users.list()).rejects.toThrow("qdfs user adopt");
+  await expect(users.adopt(reviewed.code)).rejects.toThrow("have changed since");
+  await users.adopt((await users.unadopted()).code, { without: ["intruder"] });
+  const secrets = async () =>
+    JSON.parse(Buffer.from(await users.export()).toString()).users.map((one) => [one.name, one.secretKey]);
+  expect([await secrets(), await users.unadopted()]).toEqual([[["anna", "annas-secret"]], undefined]);
+  expect(await diagnosis()).toEqual([]);
+  await expect(requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT)).rejects.toThrow("destroy the secret keys");
+  await requireKeepsUserSecrets(s3.client, runtime, "s3-of-up");
+  expect(await s3.client.versions(USERS)).toHaveLength(1);
+  await expect(users.discardUnadopted()).rejects.toThrow("no users are waiting");
+  await expect(users.add("s3-of-up")).rejects.toThrow("already an S3 key");
+  await expect(createS3Key(s3.client, runtime, { ...ALL, name: "anna", role: "reader" })).rejects.toThrow("is called anna");
 
-    for (const keepSecrets of [true, false]) {
-      const old = await usersAccountKey(s3.client);
-      await users.carryOverNewKeys(async () => void (await s3.client.removeAccount(USERS_ACCOUNT)), keepSecrets);
-      expect(await secrets()).toEqual([["anna", keepSecrets ? "annas-secret" : ""]]);
-      expect((await usersAccountKey(s3.client)).accessKey).not.toBe(old.accessKey);
-    }
-    const { secretKey } = (await readUsers(s3.client, runtime)).users.get("anna");
-    expect(secretKey).toMatch(/^[0-9a-f]{40}$/);
+  for (const keepSecrets of [true, false]) {
+    const old = await usersAccountKey(s3.client);
+    await users.carryOverNewKeys(async () => void (await s3.client.removeAccount(USERS_ACCOUNT)), keepSecrets);
+    expect(await secrets()).toEqual([["anna", keepSecrets ? "annas-secret" : ""]]);
+    expect((await usersAccountKey(s3.client)).accessKey).not.toBe(old.accessKey);
+  }
+  const { secretKey } = (await readUsers(s3.client, runtime)).users.get("anna");
+  expect(secretKey).toMatch(/^[0-9a-f]{40}$/);
 
-    await s3.client.put(USERS, Buffer.from("garbage"));
-    await expect(users.list()).rejects.toMatchObject({ code: "CORRUPT" });
-    expect(await diagnosis()).toEqual(["users-unreadable"]);
-    await users.discardUnadopted();
-    expect((await users.list()).users).toEqual([]);
+  await s3.client.put(USERS, Buffer.from("garbage"));
+  await expect(users.list()).rejects.toMatchObject({ code: "CORRUPT" });
+  expect(await diagnosis()).toEqual(["users-unreadable"]);
+  await users.discardUnadopted();
+  expect((await users.list()).users).toEqual([]);
 
-    await users.add("bert", { secretKey: "berts-secret" });
-    await s3.client.setSecurity(SecurityMode.MIXED);
-    await users.carryOverToOpen(async () => void (await s3.client.setSecurity(SecurityMode.OPEN)));
-    expect((await asIfOpen.read()).users.users.get("bert").secretKey).toBe("berts-secret");
-  },
-);
+  await users.add("bert", { secretKey: "berts-secret" });
+  await s3.client.setSecurity(SecurityMode.MIXED);
+  await users.carryOverToOpen(async () => void (await s3.client.setSecurity(SecurityMode.OPEN)));
+  expect((await asIfOpen.read()).users.users.get("bert").secretKey).toBe("berts-secret");
+});
