@@ -42,13 +42,23 @@ export function disabledGuards(file: string, test: string, guards: readonly Disa
   }));
 }
 
-/** The code that deletes or overwrites data: backups, sync, the move from MinIO, the mirror, and parts of the DataNode. */
+/** The code that deletes or overwrites data: backups, sync, provisioning, the move from MinIO, the mirror, and parts of DataNodes. */
 const DELETING_CODE =
   /^src\/(host|datanode\/(garbage|migration|chunks|stripes)|adapters\/storage\/datanode|frontends\/s3\/mirror)\//;
 
-/** Whether a test of `npm test` must find the mistake. A long test is not enough there, because it gates no release. */
+/** The code that reads and writes the replicas of a file. */
+const REPLICATING_CODE = /^src\/datanode\/(coordinator|replica)\//;
+
+/** The code that decides who a caller is and what it may do. */
+const ACCESS_CODE = [
+  /^src\/(core\/access\/|supernode\/tickets\.ts)/,
+  /^src\/frontends\/(iam|s3\/(admin|gateway)|console\/(access|requests|sign-in))\//,
+  /^src\/frontends\/s3-protocol\/(signature|secrets|post-policy|canned-acl)/,
+];
+
+/** Whether a test of `npm test` must find the mistake. In this code a long test is not enough, because few changes run it. */
 export function needsDefaultTest({ edits }: Mistake): boolean {
-  return edits.some(({ file }) => DELETING_CODE.test(file));
+  return edits.some(({ file }) => [DELETING_CODE, REPLICATING_CODE, ...ACCESS_CODE].some((code) => code.test(file)));
 }
 
 /** Almost no room for promises, so they are evicted all the time. This is harmless, not a bug by itself. */

@@ -73,7 +73,7 @@ export const SIGN_ON_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     ": signer?.session?.policy !== undefined;",
     ": false;",
   ]),
-  bugs("s3/gateway/gateway", "gateway", [
+  bugs("s3/gateway/gateway", "sessions", [
     "logged-token",
     "the log has the token",
     "record.operation = WEB_IDENTITY;",

@@ -1,5 +1,6 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
+import { ACCESS_GUARD_BUGS } from "./planted-access-bugs.ts";
 import { BACKUP_UNIT_TEST_BUGS } from "./planted-backup-bugs.ts";
 import type { UnitTestBug } from "./planted-bug.ts";
 import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
@@ -602,6 +603,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...RESTORE_GUARD_BUGS,
   ...LISTING_BUGS,
   ...USER_UNIT_TEST_BUGS,
+  ...ACCESS_GUARD_BUGS,
   ...CLAIM_UNIT_TEST_BUGS,
   ...SIGN_ON_UNIT_TEST_BUGS,
   ...CACHE_UNIT_TEST_BUGS,
