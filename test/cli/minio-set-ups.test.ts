@@ -7,9 +7,11 @@ import { type Certificates, findCertificates } from "../../src/cli/serve/minio-c
 import { readKmsVariable, readMinioEnvFile } from "../../src/cli/serve/minio-env-file.ts";
 import { minioSettingsOf } from "../../src/cli/serve/minio-settings.ts";
 import { minioKey } from "../../src/cli/serve/s3-access.ts";
+import { choosePort } from "../../src/cli/serve/server-port.ts";
 import type { Environment } from "../../src/host/local/small-file.ts";
 import { findNotedAddress, noteAddress } from "../../src/host/supervisor/address-note.ts";
 import { readChosenPort } from "../../src/host/supervisor/up-directory.ts";
+import { freePort } from "../../src/tools/free-port.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { startMinio } from "../frontends/s3/minio/server.ts";
@@ -138,6 +140,13 @@ test("only a store that has never started may choose its port", () => {
   expect(read({ node_count: "1\n" })).toBe(7000);
   expect(read({ node_count: "1\n", chosen_port: "7250\n" })).toBe(7250);
   expect(() => read({ chosen_port: "" })).toThrow("does not hold a port");
+});
+
+test("a store keeps its chosen port although that is taken, and a start that will fail chooses none", async () => {
+  using taken = Bun.listen({ hostname: "127.0.0.1", port: await freePort(), socket: { data() {} } });
+  const s3 = { host: "127.0.0.1", port: taken.port };
+  expect(await choosePort(directoryWith({ node_count: "1\n", chosen_port: `${taken.port}\n` }), s3)).toBe(taken.port);
+  expect(await choosePort(newDir(), s3)).toBe(7000);
 });
 
 test.if(process.platform === "linux")("commands find the only server that runs in their container", () => {

@@ -249,6 +249,20 @@ test("a deleted file stays if its purge frees nothing, because a live or exempt 
   expect(await versions(...paths)).toEqual([[2, 1], [2, 1], [2]]);
 });
 
+test("a scan promises writers no space that a live copy or an undelivered change holds", async () => {
+  const { cluster, client, until, skip, versions } = await collectingCluster({ autoPurge: true });
+  const paths = ["/copied", "/undelivered", "/alone"];
+  for (const path of paths) await until(client.put(path, newChunk()));
+  await until(client.copy("/copied", "/copy"));
+  for (const path of paths) await until(client.remove(path));
+  using _ = spyOn(UndeliveredChanges.prototype, "has").mockImplementation(async (path) => path === "/undelivered");
+  using scans = spyOn(CandidateScan.prototype, "run");
+  cluster.disk(1).files.bytesMax = 0;
+  skip(MINUTE_MS);
+  expect(scans.mock.contexts[0].candidates.map(({ targets }) => targets[0]?.path)).toStrictEqual(["/alone"]);
+  expect(await versions(...paths)).toEqual([[2, 1], [2, 1], [2]]);
+});
+
 test("a few small files stay in the trash of a full disk, even if the database is large", async () => {
   const { cluster, until, putAndDelete, skip, versions } = await collectingCluster({ autoPurge: true });
   await until(putAndDelete("/f"));

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { openTakeover, planMove, removeMinioFiles } from "../../../src/cli/machines/minio-drives.ts";
 import { localizeSingleHost } from "../../../src/cli/machines/single-host.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN, KIB, MIB } from "../../../src/core/limits.ts";
 import { NodeState } from "../../../src/core/wire/messages.ts";
@@ -23,7 +24,7 @@ import { ServedS3 } from "../../frontends/s3/served.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { DriveSetWriter } from "./drive-set.ts";
-import { hashesIn, uuid } from "./writer.ts";
+import { hashesIn, MinioWriter, uuid } from "./writer.ts";
 
 const newDir = temporaryDirs();
 const runtime = realRuntime("quiet");
@@ -125,6 +126,9 @@ test("the removal waits for all disks and for the check of the parity, but not f
   const status = { nodes: [{ ...own, freeBytes: 1 }], storage };
   expect(findAwaitedRedundancy(status)).toBeUndefined();
   expect(findAwaitedRedundancy({ ...status, nodes: [{ ...own, node: { ...own.node, state: NodeState.DOWN } }] })).toBe("dn-1");
+  expect(findAwaitedRedundancy({ ...status, rebalance: {} })).toBe("the rebalancing to finish");
+  for (const shards of [{ moving: 1 }, { waitingPlaces: 1 }])
+    expect(findAwaitedRedundancy({ ...status, storage: { ...storage, ...shards } })).toBe("missing shards to be rebuilt");
   expect(findAwaitedRedundancy({ ...status, storage: { ...storage, uncheckedBytes: 1 } })).toContain("parity");
 });
 
@@ -165,6 +169,15 @@ test("no move begins with a missing drive, on several hosts, or beside an existi
   await expect(openTakeover(inspect(roots), hosts, {}, output)).rejects.toThrow("unfinished copy");
 });
 
+test("a list with MinIO's only drive, or with an unusable directory, is left untouched", async () => {
+  const paths = [new MinioWriter(newDir()).root, newDir()];
+  expect(await openTakeover(inspect(paths), parseMachineList(paths), {}, output)).toBeUndefined();
+  const { roots, holdersOf } = createDrives();
+  const unusable = { ...inspect(paths)[1], failure: new QdfsError("DATA_DIR_UNUSABLE", "it is read-only") };
+  await expect(openTakeover([...inspect(roots), unusable], parseMachineList(roots), {}, output)).rejects.toThrow("read-only");
+  expect(holdersOf(".qdfs")).toEqual([]);
+});
+
 test.if(process.platform === "linux")("no move begins while MinIO runs on a range of URLs", async () => {
   const { top, roots } = createDrives();
   const command = [
@@ -183,7 +196,7 @@ test("no store begins on objects without .minio.sys, but an existing store or a 
   const { top, roots } = createDrives();
   expect(inspect([top])[0].failure).toBeUndefined();
   rmSync(join(roots[0], ".minio.sys"), { recursive: true });
-  expect(inspect(roots)[0].failure.message).toContain(".minio.sys is missing");
+  expect(inspect(roots)[0].failure?.message).toEqual(expect.stringContaining(".minio.sys is missing"));
   writeFileSync(join(roots[0], "node_count"), "1");
   expect(inspect(roots)[0].failure).toBeUndefined();
 });

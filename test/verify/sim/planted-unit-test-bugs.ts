@@ -25,7 +25,9 @@ import { SHARD_BUGS } from "./planted-shard-bugs.ts";
 import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
+import { TAKEOVER_BUGS } from "./planted-takeover-bugs.ts";
 import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
+import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
 import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
@@ -616,6 +618,8 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...CHUNK_BUGS,
   ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
+  ...TAKEOVER_BUGS,
+  ...UPKEEP_BUGS,
   ...SYNC_UNIT_TEST_BUGS,
   ...TREE_GUARD_BUGS,
   ...MIRROR_UNIT_TEST_BUGS,

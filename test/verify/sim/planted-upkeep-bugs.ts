@@ -1,0 +1,54 @@
+/** Each of these mistakes gives up a disk, a SuperNode or a repair too early, or misleads the search for free space. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+export const UPKEEP_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/cli/machines/leaving-supernodes.ts", "test/cli/leaving-supernodes.test.ts", [
+    ["SuperNodes are given up without a failed disk", "|| failed.length === 0", "", "given up"],
+    ["SuperNodes are given up despite a loss", "!acceptLoss &&", "false &&", "given up"],
+    ["a dry run gives up SuperNodes", "|| dryRun", "", "given up"],
+    ["a disk may be wiped without a leader", "ledStatus(observations) === undefined", "false", "be wiped"],
+    ["a disk may be wiped under its SuperNode", "staying.length > 0", "false", "be wiped"],
+  ]),
+  ...disabledGuards("src/host/supervisor/machines/further-plan.ts", "test/host/supervisor/further-supernodes.test.ts", [
+    ["a SuperNode that was started by hand is removed", "disk === undefined", "false", "by hand"],
+  ]),
+  ...disabledGuards("src/host/supervisor/machines/further-supernodes.ts", "test/host/supervisor/tended-supernodes.test.ts", [
+    ["a member is set aside", "&& memberWith(map, one.identity.diskId) === undefined", "", "set aside"],
+    ["a newcomer is set aside by an older map", "this.#join !== undefined", "false", "during a join"],
+    ["a SuperNode takes the port of S3", "!isTaken &&", "", "port of S3"],
+  ]),
+  ...disabledGuards("src/client/admin/wipe-check.ts", "test/client/wipe-check.test.ts", [
+    ["a wipe does not wait for alarms", "unrepaired > 0", "false", "on its way"],
+    ["a wipe does not wait for repairs", "&& report.untried === 0", "", "never tried"],
+    ["a wipe trusts a restarted DataNode", "|| hasRestarted", "", "a restart"],
+  ]),
+  ...disabledGuards("src/datanode/reconciler/unfetched-chunks.ts", "test/datanode/repair/unfetched-chunks.test.ts", [
+    [
+      "an unreadable head ends a repair",
+      "if (head === undefined) return undefined;",
+      "if (head === undefined) return () => false;",
+      "cannot be read",
+    ],
+    [
+      "a repair is given up at its first attempt",
+      "const { row, isRetry } = failed;",
+      "failed = { ...failed, isRetry: true }; const { row, isRetry } = failed;",
+      "names it yet",
+    ],
+    ["a chunk that has arrived raises an alarm", "chunks.bad.neededRow(row.chunk) === undefined", "false", "arrived"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/file-candidates.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["the space of live copies is promised", "targets.length === 0", "false", "promises writers"],
+    ["the space of undelivered changes is promised", "leftMs <= 0", "false", "promises writers"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/orphan-list.ts", "test/datanode/garbage/orphan-list.test.ts", [
+    ["each orphan begins another write", "this.#writing !== undefined ||", "", "one write"],
+    ["a failed write of orphans is repeated at once", "|| clock.monotonicMs() < this.#retryMs", "", "one write"],
+    ["a write brings back a forgotten orphan", "this.#changes.get(key) === orphan", "true", "makes progress"],
+    ["orphans take the last space of a disk", "!alarms.databaseFull", "true", "full disk"],
+    ["orphans take any amount of memory", "this.#changesBytes >= ORPHAN_MEMORY.bytesMax", "false", "full disk"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/trash-index.ts", "test/datanode/garbage/purging-work.test.ts", [
+    ["the index of the trash drops its changes", "hints.size > 0 ||", "", "index forgets"],
+  ]),
+];
