@@ -1,7 +1,7 @@
 /** Finds the inline bytes that a proposal must contain: on this replica, or on the next one that holds them. */
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -25,11 +25,20 @@ export class ContentSource {
    */
   async inlineBytes(path: Path, configuration: Configuration, version: Version): Promise<Uint8Array> {
     if (version.sizeBytes === 0) return NO_BYTES;
-    const own = this.#replica.content(path, version.operation.random);
+    const own = this.#readOwn(path, version);
     if (own !== undefined && checksumOf(own) === version.checksum) return own;
     const found = await this.fromOthers(path, configuration, version);
     if ("error" in found) throw found.error;
     return found.bytes;
+  }
+
+  /** Undefined if this replica lacks the bytes or cannot read them. The other replicas may still have them. */
+  #readOwn(path: Path, version: Version): Uint8Array | undefined {
+    try {
+      return this.#replica.content(path, version.operation.random);
+    } catch (error) {
+      return ignoreFailure(error);
+    }
   }
 
   /**
