@@ -4,8 +4,11 @@ import type { ReadPorts } from "../../src/client/files/read.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
 import { SCAN_PAGE_MAX } from "../../src/core/limits.ts";
+import { absentHead } from "../../src/core/register/head.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
 import { bucketNames as pageOfNames } from "../../src/datanode/replica/bucket-names.ts";
 import type { Source } from "../../src/datanode/replica/store-pages.ts";
+import { testHead, testVersion } from "../client/fakes.ts";
 
 test.each([
   [0, 1],
@@ -28,4 +31,18 @@ test.each([
   const holder = { map: { nodes: [{ grpc: "failing" }, { grpc: "working" }] }, server };
   expect(await bucketNames({ holder } as unknown as ReadPorts)).toEqual(names);
   expect(calls).toBe(pages);
+});
+
+test("a caller gets only the names of existing buckets that its token covers", async () => {
+  const live = testHead(testVersion(1, Uint8Array.of(1)));
+  const heads = { [bucketName("/deleted")]: absentHead(0), [bucketName("/own")]: live, [bucketName("/secret")]: live };
+  const store = {
+    pathsAfter: (after: string) => Object.keys(heads).filter((path) => path > after),
+    register: (path: string) => ({ head: headCodec.encode(heads[path]) }),
+  };
+  const source = { store, replica: { readBetweenCommits: async (read: () => unknown) => read() } } as unknown as Source;
+  const namesFor = async (prefix: string) =>
+    (await pageOfNames(source, "", { grant: { role: "reader", prefixes: [prefix] } })).names;
+  expect(await namesFor("/own")).toEqual(["own"]);
+  expect(await namesFor("/")).toEqual(["own", "secret"]);
 });

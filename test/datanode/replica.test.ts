@@ -1,6 +1,7 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryNodeStore, type MemoryNodeStoreOptions } from "../../src/adapters/storage/memory/memory-node-store.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
 import { ABSENT, sameBallot } from "../../src/core/register/ballot.ts";
 import { BallotCounter } from "../../src/core/register/counter.ts";
 import { decide } from "../../src/core/register/decide.ts";
@@ -11,6 +12,7 @@ import { type AnswerBody, type Ballot, type RequestBody, Want } from "../../src/
 import { REPLICA_QUEUE_BYTES_MAX } from "../../src/datanode/replica/commit-queue.ts";
 import { Replica } from "../../src/datanode/replica/replica.ts";
 import { NODE_MAP } from "../adapters/conformance/node-writes.ts";
+import { codeFrom, refusalOf } from "../support/refusal.ts";
 
 const COMMIT_MS = 5;
 const ballot = (counter: number, node = 1): Ballot => ({ configuration: 1, counter, node });
@@ -40,9 +42,7 @@ class Bench {
       runtime: this.runtime,
       store: this.store,
       counter: this.counter,
-      onFatal: (error) => {
-        throw error;
-      },
+      onFatal: (error) => this.onFatal(error),
       maps: {
         numberOf: () => this.configuration,
         numberOfPartition: () => this.configuration,
@@ -53,6 +53,10 @@ class Bench {
     void this.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling) });
     this.runtime.runUntilIdle();
     this.commits = 0;
+  }
+
+  onFatal(error: unknown): void {
+    throw error;
   }
 
   /** Submits a request. The result shows the answer as soon as there is one. */
@@ -320,4 +324,61 @@ describe("replica", () => {
     await adopted;
     expect([bench.store.register("/a"), bench.store.register("/b")?.ballot]).toEqual([undefined, ballot(11)]);
   });
+});
+
+describe("a replica that is being repaired", () => {
+  const { accept: value } = accept("/a", ballot(5));
+  const repair = { ...value, operationId: value.random, configuration: 1 };
+
+  test.each([
+    ["learn", repair],
+    ["fill", repair],
+    ["storeForgottenFloor", { partition: 0, number: 1, forgotten: 7 }],
+  ])("takes nothing that was fetched in an earlier configuration: %s", async (method, request) => {
+    const bench = new Bench();
+    const submit = () => codeFrom(bench.runtime.until(bench.replica[method](request), 1_000));
+    expect(await submit()).toBeUndefined();
+    bench.configuration = 2;
+    expect(await submit()).toBe("CONFIGURATION_STALE");
+  });
+
+  test("takes back only the bytes of versions that its head names", async () => {
+    const { replica, runtime, store } = new Bench();
+    await runtime.until(replica.learn({ ...repair, content: null }), 1_000);
+    for (const operationId of [value.random, "f".repeat(16)])
+      await runtime.until(replica.fill({ ...repair, operationId }), 1_000);
+    expect(store.rows.contents("/a")).toEqual([value.random]);
+  });
+
+  test("does not report bytes as missing while it commits them", () => {
+    const bench = new Bench();
+    bench.ask({ accept: value });
+    expect(bench.now({ fetch: { path: "/a", random: value.random } }).fetched).toEqual({ held: true, content: value.content });
+  });
+
+  test("survives a hint about a damaged row", () => {
+    const { replica, store } = new Bench();
+    using _ = spyOn(store, "choose").mockImplementation(() => {
+      throw new QdfsError("CORRUPT", "the row is damaged");
+    });
+    expect(refusalOf(() => replica.chosen({ path: "/a", ballot: value.ballot }))).toBeUndefined();
+  });
+});
+
+test("a read that waited for an accept shows the old value if the disk had no room for the new one", () => {
+  const bench = new Bench({ bytesMax: 500 });
+  bench.now(accept("/a", ballot(1)));
+  bench.ask(accept("/a", ballot(2), "x".repeat(1000)));
+  expect(bench.now({ read: { path: "/a", want: Want.HEAD, version: 0 } }).held?.ballot).toEqual(ballot(1));
+});
+
+test("a commit that fails for another reason than a full disk ends the DataNode, and gets no answer", () => {
+  const bench = new Bench();
+  const error = new Error("the flush has failed");
+  using _ = spyOn(bench.store, "commit").mockImplementation(() => Promise.reject(error));
+  using onFatal = spyOn(bench, "onFatal").mockImplementation(() => {});
+  const asked = bench.ask(accept("/a", ballot(1)));
+  bench.runtime.runUntilIdle();
+  expect(asked.answer).toBeUndefined();
+  expect(onFatal).toHaveBeenCalledWith(error);
 });

@@ -45,6 +45,16 @@ test("a map from after an earlier restore of the same snapshot does not end a Su
   expect(replacedBy(stored, first)?.code).toBe("SUPERSEDED");
 });
 
+test.each([
+  ["from before the restart", MAP, undefined],
+  ["of this incarnation", withNewIncarnation(MAP, "second"), undefined],
+  ["of a copy of the directory", withNewIncarnation(MAP, "copy"), "SUPERSEDED"],
+  ["that the directory has lost", { ...MAP, version: MAP.version + 1 }, "DATA_DIR_UNUSABLE"],
+  ["of an earlier generation", { ...withNewIncarnation(MAP, "copy"), generation: MAP.generation - 1 }, undefined],
+])("a DataNode's map ends only a SuperNode that it contradicts: a map %s", (_, map, code) => {
+  expect(replacedBy(withNewIncarnation(MAP, "second"), map)?.code).toBe(code);
+});
+
 test("a SuperNode takes the place of one that no longer answers, whoever has its address now", async () => {
   const takesOver = { code: undefined, followers: 3 };
   const { getMap } = serving(MAP);

@@ -177,3 +177,24 @@ test("a DataNode of an open cluster ends when another one refuses its disk", () 
   const { refusal, endedBy } = refusedDisk(COPY);
   expect(refusal && endedBy(new QdfsError("DISK_REFUSED", refusal.message), { key: undefined })).toBe(true);
 });
+
+test("a commit count from a client, or without an incarnation, changes no record", () => {
+  const disks = witness();
+  disks.heard({ ...hello(ORIGINAL), node: 0 }, 20);
+  expect(disks.about(0)).toBeUndefined();
+  disks.heard(hello(ORIGINAL), 10);
+  disks.heard(hello(), 20);
+  expect(disks.about(2)).toMatchObject({ run: ORIGINAL.id, commits: 10 });
+});
+
+test("an invalid description of a disk is refused before it can be stored", () => {
+  const tooLong = "x".repeat(10_000);
+  expect(witness().met(hello({ id: tooLong, from: 0 }))?.code).toBe("BAD_REQUEST");
+  expect(witness().met({ ...hello(ORIGINAL), diskId: tooLong })?.code).toBe("BAD_REQUEST");
+});
+
+test("a count that arrives late does not make an older copy of the disk acceptable", () => {
+  const disks = witness();
+  for (const commits of [20, 5]) disks.heard(hello(ORIGINAL), commits);
+  expect(disks.met(hello(ORIGINAL, COPY))?.code).toBe("DISK_REFUSED");
+});

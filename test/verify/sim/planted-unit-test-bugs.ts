@@ -8,6 +8,7 @@ import { CHUNK_BUGS } from "./planted-chunk-bugs.ts";
 import { CLAIM_UNIT_TEST_BUGS } from "./planted-claim-bugs.ts";
 import { CLOCK_UNIT_TEST_BUGS } from "./planted-clock-bugs.ts";
 import { COLLECTOR_GUARD_BUGS } from "./planted-collector-bugs.ts";
+import { COORDINATOR_GUARD_BUGS } from "./planted-coordinator-bugs.ts";
 import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { DISK_BUGS } from "./planted-disk-bugs.ts";
@@ -627,6 +628,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...DIRECT_UNIT_TEST_BUGS,
   ...COPY_UNIT_TEST_BUGS,
   ...COLLECTOR_GUARD_BUGS,
+  ...COORDINATOR_GUARD_BUGS,
   ...PURGE_GUARD_BUGS,
   ...LOW_DISK_GUARD_BUGS,
   ...MIGRATION_GUARD_BUGS,
