@@ -215,3 +215,17 @@ test("a comparison names each difference once, including an empty directory", as
   expect(found.filter(({ isSame }) => !isSame).map(({ name }) => name)).toEqual(["changed", "empty/", "only/", "z"]);
   expect(found.filter(({ isSame }) => isSame).map(({ name }) => name)).toEqual(["d/same"]);
 });
+
+test("changed metadata reaches a copy that already has the content", async () => {
+  const [source, target] = [await stored(), await stored(["a"])];
+  await s3.client.put(source.locationOf("a"), Buffer.from("a"), { metadata: { state: "new" } });
+  expect(await copy(source, target)).toMatchObject({ files: 0, failed: 0 });
+  expect((await s3.client.head(target.locationOf("a"))).metadata).toEqual({ state: "new" });
+});
+
+test("a file that is deleted after it was listed does not count as copied", async () => {
+  const source = local(["a"]);
+  const read = source.read.bind(source);
+  source.read = async (item, work) => (item.name === "a" ? failWith("NOT_FOUND")() : read(item, work));
+  expect(await copy(source, local())).toMatchObject({ files: 0, failed: 0 });
+});

@@ -1,7 +1,7 @@
 /** Which keys and users a restore brings back, and which secrets it recognizes as revoked. */
 import { expect, test } from "bun:test";
 import { claimOf, emptyRecord, provisionRegister, withClaims } from "../../../../src/frontends/buckets/provision-record.ts";
-import { addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
+import { addToGroup, addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
 import { replaceDeclared } from "../../../../src/host/backup/settings/declared-users.ts";
@@ -92,4 +92,10 @@ test.each([
   await until(register.update(() => own));
   await until(restoreProvisionRecord(client, settingsWith(WITH_RECORD), NO_USERS));
   expect((await until(register.read())).value).toMatchObject(expected);
+});
+
+test("a declared user that was put into a group here stays in it, so that it escapes no Deny", () => {
+  const rules = { mayYield: ({ kind }) => kind === "users", wasRemoved: () => false };
+  const { users } = replaceDeclared(anna(OLD, addToGroup("limited", ["anna"])), anna(SAVED), rules, CONTEXT);
+  expect(users.groups.get("limited").members).toEqual(["anna"]);
 });
