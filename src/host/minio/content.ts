@@ -57,7 +57,7 @@ async function* partBlocks(
   { checksParity }: ReadOptions,
 ): AsyncGenerator<Uint8Array> {
   const { k } = content.code;
-  const wanted = checksParity && k > 1 ? k + 1 : k;
+  const wanted = checksParity ? k + 1 : k;
   const totalBytes = storedBytesOf(content, part.sizeBytes);
   const readers = new Set(shardsOf(directory, content).map((shard) => new ShardReader(shard, part, totalBytes)));
   try {

@@ -138,7 +138,8 @@ function attachShards(version: StoredVersion, holders: readonly Vote[]): StoredV
   if (version.content === undefined) return version;
   for (const holder of holders) requireOriginalPosition(holder);
   const shards = holders.flatMap(({ drive, directory, version: { content } }) => {
-    const index = content?.code.k === 1 ? 0 : content?.code.indexes[drive.position];
+    // If k is 1, every shard is a whole copy, so the indexes only have to differ.
+    const index = content?.code.k === 1 ? drive.position : content?.code.indexes[drive.position];
     return content === undefined || index === undefined ? [] : { directory, index, inline: content.inline, parts: content.parts };
   });
   // Each drive decides for itself whether its shard is inline. The version counts as inline only if all of them are.

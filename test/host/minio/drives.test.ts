@@ -125,6 +125,17 @@ test("a shard with valid hashes that does not fit the others is reported, althou
   expect((await check(minio.roots.slice(2))).objects).toEqual(["docs/copied=0000abcd", "docs/resent=0000abcd"]);
 });
 
+test("whole copies on two drives are compared if the object has no MD5, and one intact copy is enough", async () => {
+  const minio = new DriveSetWriter(newDir(), 1, 1);
+  for (const name of ["damaged", "intact", "resent"]) minio.object(`docs/${name}`, { body: [Buffer.from("abcd")] });
+  minio.drives[0].damage(`docs/damaged/${uuid(1_000)}/part.1`);
+  minio.drives[0].object("docs/resent", { body: [Buffer.from("wxyz")] });
+  expect(await check(minio.roots)).toMatchObject({
+    objects: ["docs/damaged=abcd", "docs/intact=abcd"],
+    obstacles: [expect.stringMatching(/resent.*do not fit together/)],
+  });
+});
+
 test("drives that have lost a bucket outvote neither a delete marker nor the bucket", async () => {
   const minio = newSet();
   for (const path of ["docs/deleted", "docs/kept"]) minio.object(path, OLD);
