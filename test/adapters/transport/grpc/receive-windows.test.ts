@@ -17,7 +17,8 @@ beforeEach(async () => {
   const server = createServer().on("stream", (stream: ServerHttp2Stream, headers) => {
     stream.on("error", () => {});
     stream.on("data", (bytes) => {
-      readBytes += bytes.length;
+      // Bytes that were still on their way at the end of a test must not count for the next one.
+      if (server.listening) readBytes += bytes.length;
     });
     if (headers.mode === "wait") waiting.push(stream.pause());
   });
