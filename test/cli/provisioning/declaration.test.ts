@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { declarationOf } from "../../../src/cli/provisioning/at-start.ts";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { readSource } from "../../../src/cli/provisioning/source.ts";
 import { scratch } from "../../support/harness.ts";
@@ -53,6 +54,13 @@ test.each([
   ['[users.a]\npolicy = "readwrite"', "Did you mean policies?"],
   [`${'{"a":'.repeat(40)}1${"}".repeat(40)}`, "nested only 32 levels"],
   [`a = ${"[".repeat(40)}${"]".repeat(40)}`, "nested only 32 levels"],
+  [`[buckets.abc]\ncors = '{"CORSRules": ${"[".repeat(40)}${"]".repeat(40)}}'`, "nested only 32 levels"],
+  [rule('Filter.Prefix = ["a", "b"]'), "Prefix takes a single value"],
+  [rule("Filter = 2024\nExpiration.Days = 1"), "Filter takes a table"],
+  ["[buckets.abc]\nlifecycle = 30", "2: buckets.abc.lifecycle: this takes a table"],
+  ['[users.a]\nenabled = "disabled"', '2: users.a.enabled: this takes "on" or "off"'],
+  ['[users.a]\nsecret-key-env = "ANNA_SECRET"\nsecret-key-file = "a"', "cannot be combined with secret-key-env"],
+  ['[policies.p]\nabsent = true\n[users.a]\npolicies = ["p"]', "4: users.a.policies: this file removes the policy p"],
   ["\n", "store.toml is empty"],
   ['{"buckets": ["abc"]}', "1: buckets: this must be a table"],
 ])("the mistake in %j is named with its line", (text, message) => {
@@ -125,4 +133,15 @@ test("a server refuses a notification for a webhook that it does not have", () =
   expect(() => parseDeclaration(source, { env: SECRETS, webhooks: new Set(["other"]) })).toThrow(
     /^QDFS_PROVISION_TEXT:20: buckets.photos.notifications: .*--webhook/,
   );
+});
+
+test("a text in place of a file's name is refused without being quoted, and a name with brackets is not", () => {
+  for (const text of ['{"users": {"anna": {"password": "hunter2"}}}', 'prune = true\npassword = "hunter2"'])
+    expect(() => readSource(text, {})).toThrow(/^this is not the name of a provisioning file(?!.*hunter2)/s);
+  expect(() => readSource("[missing].toml", {})).toThrow("[missing].toml");
+});
+
+test("a server refuses to choose between a file and a text", () => {
+  const start = { file: join(import.meta.dir, "everything.toml"), webhooks: [], buckets: [], hasMirror: false };
+  expect(() => declarationOf({ ...start, env: { QDFS_PROVISION_TEXT: "{}" } })).toThrow("cannot be combined");
 });
