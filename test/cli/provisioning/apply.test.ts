@@ -11,6 +11,7 @@ import { inOrder } from "../../../src/frontends/iam/users/changes.ts";
 import { applyDeclaration } from "../../../src/host/provisioning/apply.ts";
 import { has, rule, stored, storedEarlier } from "../../frontends/iam/oidc/policies.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
+import { LONG } from "../../support/long.ts";
 import { patientClient } from "../../support/patient-client.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
 
@@ -200,7 +201,7 @@ test("a bucket gets its restrictions before it becomes public, and a failed run 
   expect(await store.buckets.requireCurrent("abc")).toMatchObject({ publicRead: true, hasDeny: true });
 });
 
-test("a bucket policy is stored again for a user that the file creates again", async () => {
+test.if(LONG)("a bucket policy is stored again for a user that the file creates again", async () => {
   await using store = await startProvisioned();
   const file = `[buckets.abc]\n${policy("Allow", "anna")}${anna()}`;
   await store.apply(file);

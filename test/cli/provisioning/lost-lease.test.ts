@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { provisionRegister } from "../../../src/frontends/buckets/provision-record.ts";
 import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
+import { LONG } from "../../support/long.ts";
 import { startProvisioned } from "./store.ts";
 
 const FILE = `[users.anna]\nsecret-key-env = "ANNA_SECRET"\n[buckets.photos]\nquota = "1GiB"`;
@@ -16,7 +17,7 @@ function takeOverOnce(store, taken = []) {
 }
 
 test("the command stops and fails, leaves the other run's record alone, and can be repeated", async () => {
-  await using store = await startProvisioned({ isSecure: true });
+  await using store = await startProvisioned({ isSecure: LONG });
   const taken = [];
   using _ = takeOverOnce(store, taken);
   await expect(store.apply(FILE)).rejects.toMatchObject({ code: "CONFLICT", message: expect.stringContaining("taken over") });
@@ -27,7 +28,7 @@ test("the command stops and fails, leaves the other run's record alone, and can 
 });
 
 test("a server that starts plans again, and applies the rest", async () => {
-  await using store = await startProvisioned({ isSecure: true });
+  await using store = await startProvisioned({ isSecure: LONG });
   using _ = takeOverOnce(store);
   expect(await store.start(FILE)).toContain("applied 1 change");
   expect(await store.apply(FILE, { dryRun: true })).toBe("");

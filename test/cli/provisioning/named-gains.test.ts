@@ -153,7 +153,7 @@ async function startHistory(seed: number) {
   };
 }
 
-test("a restart undoes no change by hand, and the command names what it gives back", async () => {
+test.if(LONG)("a restart undoes no change by hand, and the command names what it gives back", async () => {
   await using history = await startHistory(1);
   const { world, counts } = history;
   await world.revokeEverything();

@@ -18,6 +18,7 @@ import {
 import { type ApplyOptions, applyDeclaration } from "../../../src/host/provisioning/apply.ts";
 import { provisionDrift } from "../../../src/host/provisioning/compare.ts";
 import { runtime } from "../../host/backup/restore/store.ts";
+import { LONG } from "../../support/long.ts";
 import { ANNA, BERT, declare, SECRETS, startProvisioned } from "./store.ts";
 
 const KEY = { accessKey: "key", secretKey: SECRETS.KEY_SECRET };
@@ -157,17 +158,20 @@ test("a file prunes only what it has stated with prune", async () => {
   expect(named).toEqual(["users.anna.write", "users.s3-root", "users.s3-root.policies"]);
 });
 
-test.each([undefined, ""])("declaring a key again enables only what pruning has disabled (server: %p)", async (server) => {
-  await using store = await startStore();
-  const full = main({ users: { ...anna(READS), ...bert(READS), carl: bert().bert }, "service-accounts": key() });
-  await store.run(full, { server });
-  await store.users.change(setUserEnabled("bert", false));
-  await store.run(main(), { server });
-  await store.users.change(inOrder(setUserEnabled("carl", true), setUserEnabled("carl", false)));
-  expect((await store.run(full, { server })).said).toMatch(/bert stays disabled.*\n.*carl stays disabled/);
-  expect(await Promise.all([ANNA, KEY, BERT].map((who) => store.status(who, "GET", "/abc")))).toEqual([200, 200, 403]);
-  expect(await store.user("carl")).toEqual({ enabled: false });
-});
+test.each(LONG ? [undefined, ""] : [""])(
+  "declaring a key again enables only what pruning has disabled (server: %p)",
+  async (server) => {
+    await using store = await startStore();
+    const full = main({ users: { ...anna(READS), ...bert(READS), carl: bert().bert }, "service-accounts": key() });
+    await store.run(full, { server });
+    await store.users.change(setUserEnabled("bert", false));
+    await store.run(main(), { server });
+    await store.users.change(inOrder(setUserEnabled("carl", true), setUserEnabled("carl", false)));
+    expect((await store.run(full, { server })).said).toMatch(/bert stays disabled.*\n.*carl stays disabled/);
+    expect(await Promise.all([ANNA, KEY, BERT].map((who) => store.status(who, "GET", "/abc")))).toEqual([200, 200, 403]);
+    expect(await store.user("carl")).toEqual({ enabled: false });
+  },
+);
 
 test("a main file that shares no entry with the last one needs --yes", async () => {
   await using store = await startStore();

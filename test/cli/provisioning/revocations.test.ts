@@ -6,6 +6,7 @@ import { provisionProblems } from "../../../src/frontends/buckets/provision-reco
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { stillDeclared } from "../../../src/frontends/iam/users/still-declared.ts";
 import { type ApplyOptions, applyDeclaration } from "../../../src/host/provisioning/apply.ts";
+import { LONG } from "../../support/long.ts";
 import { ANNA, declare, SECRETS, startProvisioned } from "./store.ts";
 
 type Store = Awaited<ReturnType<typeof startProvisioned>>;
@@ -109,15 +110,18 @@ ${user("bert")}`;
   expect(await old.start(`${text}absent = true\n[buckets.uploads]`)).toContain("relies on [users.bert], which");
 });
 
-test("the command names a policy that was changed by hand, and the user who regains access through an edited list", async () => {
-  await using store = await startProvisioned();
-  const policy = (Action: string) => JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
-  const file = (action: string, more = "") =>
-    `[policies.own]\npolicy = '${policy(action)}'\n${user("anna", `policies = ["readonly", "writeonly"${more}]`)}`;
-  for (const action of ["s3:GetObject", "s3:*"]) expect(await warningsOf(store, file(action))).toEqual([]);
-  await store.users.change(changes.putPolicy("own", policy("s3:GetObject")), changes.setPolicies({ user: "anna" }, []));
-  for (const path of ["/abc", "/abc/a"]) await store.ok("PUT", path);
-  const { warnings, access } = await applyDeclaration(store.target, declare(file("s3:*", ', "own"')));
-  expect(warnings.join()).toContain("changed in the store for policies.own.policy.");
-  expect(access.gains).toContainEqual(expect.objectContaining({ who: [{ kind: "user", name: "anna" }], buckets: ["abc"] }));
-});
+test.if(LONG)(
+  "the command names a policy that was changed by hand, and the user who regains access through an edited list",
+  async () => {
+    await using store = await startProvisioned();
+    const policy = (Action: string) => JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
+    const file = (action: string, more = "") =>
+      `[policies.own]\npolicy = '${policy(action)}'\n${user("anna", `policies = ["readonly", "writeonly"${more}]`)}`;
+    for (const action of ["s3:GetObject", "s3:*"]) expect(await warningsOf(store, file(action))).toEqual([]);
+    await store.users.change(changes.putPolicy("own", policy("s3:GetObject")), changes.setPolicies({ user: "anna" }, []));
+    for (const path of ["/abc", "/abc/a"]) await store.ok("PUT", path);
+    const { warnings, access } = await applyDeclaration(store.target, declare(file("s3:*", ', "own"')));
+    expect(warnings.join()).toContain("changed in the store for policies.own.policy.");
+    expect(access.gains).toContainEqual(expect.objectContaining({ who: [{ kind: "user", name: "anna" }], buckets: ["abc"] }));
+  },
+);

@@ -89,7 +89,7 @@ test("an older file does not undo a newer one, but an edit can return to an earl
 });
 
 test("machines that start at once apply the file once, also after one has died while it applied a file", async () => {
-  await using store = await startProvisioned({ isSecure: true });
+  await using store = await startProvisioned({ isSecure: LONG });
   await provisionRegister(store.client).update(() => ({ ...emptyRecord("salt"), holder: "dead" }));
   const policy = 'policy.Statement = [{ Effect = "Deny", Principal = "*", Action = "s3:*", Resource = "arn:aws:s3:::xyz/*" }]';
   const start = async (server: string) => {

@@ -1,0 +1,35 @@
+/** Makes the clusters in this process cheaper, for tests whose subject is neither placement nor caching. */
+import { spyOn } from "bun:test";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { CacheGroup } from "../../src/client/cluster/cache-group.ts";
+import * as connecting from "../../src/client/connect.ts";
+import * as placement from "../../src/core/cluster/map/placement.ts";
+
+const PARTITIONS = 8;
+const { connect } = connecting;
+const { firstAssignment } = placement;
+
+let holders = 0;
+let spies: readonly Disposable[] = [];
+
+/**
+ * Until the result is disposed of, new clusters have as few partitions as simulated ones, so their maps are cheap to send and to
+ * search. All new clients join one cache group, so a change of settings drops the caches instead of waiting a second for them.
+ */
+export function lightenClusters(): Disposable {
+  if (holders++ === 0) {
+    const { random, timers } = realRuntime("quiet");
+    const cacheGroup = new CacheGroup(random.hex(32), timers);
+    spies = [
+      spyOn(placement, "firstAssignment").mockImplementation((nodes, policy, count = PARTITIONS) =>
+        firstAssignment(nodes, policy, count),
+      ),
+      spyOn(connecting, "connect").mockImplementation((options) => connect({ ...options, cacheGroup })),
+    ];
+  }
+  return {
+    [Symbol.dispose]() {
+      if (--holders === 0) for (const spy of spies) spy[Symbol.dispose]();
+    },
+  };
+}
