@@ -19,6 +19,7 @@ import { MIGRATION_GUARD_BUGS } from "./planted-migration-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
+import { PROVISIONING_BUGS } from "./planted-provisioning-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
 import { RESTORE_GUARD_BUGS } from "./planted-restore-bugs.ts";
@@ -630,6 +631,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...COLLECTOR_GUARD_BUGS,
   ...COORDINATOR_GUARD_BUGS,
   ...PURGE_GUARD_BUGS,
+  ...PROVISIONING_BUGS,
   ...LOW_DISK_GUARD_BUGS,
   ...MIGRATION_GUARD_BUGS,
   ...VERIFICATION_BUGS,

@@ -1,0 +1,69 @@
+/** Disabled guards of provisioning files and of the declarations of a start. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/cli/provisioning/source.ts", "test/cli/provisioning/declaration.test.ts", [
+    [
+      "an error quotes a provisioning text that was given as a name",
+      'if (/^\\s*[[{#].*[=:]/s.test(file) || file.includes("\\n"))',
+      "if (false)",
+      "a text in place",
+    ],
+    ["lists in an embedded document may be nested without a bound", "if (isTooDeep(root))", "if (false)", "CORSRules"],
+  ]),
+  ...disabledGuards("src/host/provisioning/bucket-plan.ts", "test/host/provisioning/plan.test.ts", [
+    [
+      "a provisioning file overrides the public access block",
+      "stored?.settings.publicAccessBlock?.blockPublicPolicy",
+      "false",
+      "a public access block",
+    ],
+  ]),
+  ...disabledGuards("src/host/provisioning/user-changes.ts", "test/host/provisioning/plan.test.ts", [
+    [
+      "a changed from-minio is silently ignored",
+      "if (fromMinio !== undefined && fromMinio !== isFromMinio(user))",
+      "if (false)",
+      "from-minio",
+    ],
+  ]),
+  ...disabledGuards("src/host/provisioning/planned-access.ts", "test/host/provisioning/plan.test.ts", [
+    ["a file that closes a bucket hides what stays public", 'if (kind === "buckets")', "if (false)", "removes a public policy"],
+  ]),
+  ...disabledGuards("src/cli/provisioning/at-start.ts", "test/cli/provisioning/prune.test.ts", [
+    [
+      "a start does not report the changes that wait for confirmation",
+      "if (waiting !== undefined)",
+      "if (false)",
+      "has waited for",
+    ],
+  ]),
+  ...disabledGuards("src/host/provisioning/dropped.ts", "test/host/provisioning/plan.test.ts", [
+    ["nobody is told that a dropped policy is still attached", 'if (field === "absent")', "if (false)", "a dropped policy"],
+  ]),
+  ...disabledGuards("src/host/provisioning/pruning.ts", "test/cli/provisioning/prune.test.ts", [
+    ["pruning leaves the policy and the rules of a bucket", 'if (field !== "public")', "if (false)", "ends dropped rights"],
+    ["pruning leaves a service account enabled", 'if (entry?.kind === "service-accounts")', "if (false)", "ends dropped rights"],
+    [
+      "pruning frees the members of a group from its Deny",
+      'if (field === "members" && denial)',
+      "if (false)",
+      "leaves every restriction",
+    ],
+    [
+      "pruning frees the members of a disabled group",
+      'if (field === "members" && !values.enabled)',
+      "if (false)",
+      "leaves every restriction",
+    ],
+  ]),
+  ...disabledGuards("src/host/provisioning/missing-record.ts", "test/host/provisioning/plan.test.ts", [
+    ["a later expiry does not count as the revival of a key", 'field === "expires" && old !== 0', "false", "revives a key"],
+  ]),
+  ...disabledGuards("src/frontends/iam/gains/compare.ts", "test/host/provisioning/plan.test.ts", [
+    ["a provisioning file silently prolongs a key", "now.untilMs > old.untilMs", "false", "prolongs a key"],
+  ]),
+  ...disabledGuards("src/host/provisioning/generated-key.ts", "test/host/provisioning/starts.test.ts", [
+    ["a start generates the revoked root key again", 'isFirstStart ? ""', 'true ? ""', "a revoked root key"],
+  ]),
+];
