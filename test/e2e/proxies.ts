@@ -8,7 +8,7 @@ import { run } from "../../src/tools/run-command.ts";
 const UNPACKED = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-proxies");
 
 /** Returns the path of a program from its Debian package. The package is only unpacked, so that no service starts. */
-function install(name: string, path: string): string {
+export function installFromDebian(name: string, path: string): string {
   if (!existsSync(join(UNPACKED, path))) {
     mkdirSync(UNPACKED, { recursive: true });
     const download = `apt-get download ${name} || { flock /var/lib/apt apt-get update && apt-get download ${name}; }`;
@@ -25,9 +25,9 @@ export function installFromConda(name: string, version: string): string {
   return prefix;
 }
 
-/** The code block with this mark, such as `yaml routes`, on the manual's page about proxies. */
-export function manualBlock(mark: string): string {
-  const [, rest] = readFileSync(join(ROOT, "docs/operations/reverse-proxy.md"), "utf8").split(`\`\`\`${mark}\n`);
+/** The code block with this mark, such as `yaml routes`, on a page of the manual. */
+export function manualBlock(mark: string, page = "docs/operations/reverse-proxy.md"): string {
+  const [, rest] = readFileSync(join(ROOT, page), "utf8").split(`\`\`\`${mark}\n`);
   if (rest === undefined) throw new Error(`the page has no block that is marked ${mark}`);
   return rest.slice(0, rest.indexOf("```"));
 }
@@ -44,7 +44,7 @@ export function nginxPreamble(dir: string): string {
 
 /** Each function writes the manual's configuration into `dir`, moved to a port of loopback, and returns the command to run. */
 export const PROXIES = {
-  nginx(config: string, dir: string, port: number, program = install("nginx", "usr/sbin/nginx")): string[] {
+  nginx(config: string, dir: string, port: number, program = installFromDebian("nginx", "usr/sbin/nginx")): string[] {
     const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${dir}/${kind};`);
     const servers = config.replaceAll("listen 443", `listen 127.0.0.1:${port}`);
     const http = `http { access_log off; ${temporary.join(" ")}\n${servers} }`;
@@ -63,6 +63,6 @@ export const PROXIES = {
   caddyfile(config: string, dir: string, port: number): string[] {
     const options = ["admin off", "auto_https disable_redirects", "default_bind 127.0.0.1", `https_port ${port}`];
     writeFileSync(join(dir, "config"), `{\n${options.join("\n")}\nlog {\nlevel ERROR\n}\n}\n${config}`);
-    return [install("caddy", "usr/bin/caddy"), "run", "--adapter", "caddyfile", "--config", join(dir, "config")];
+    return [installFromDebian("caddy", "usr/bin/caddy"), "run", "--adapter", "caddyfile", "--config", join(dir, "config")];
   },
 };
