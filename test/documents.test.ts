@@ -156,6 +156,25 @@ test("a transcript may differ from the output in its figures, but not in its wor
   expect(untrueLines(untrue.join("\n"), output)).toEqual(untrue);
 });
 
+test.each([
+  ["2 files restored", "0 files restored"],
+  ["0 failed", "10 failed"],
+  ["0 failed", "0.5 failed"],
+  ["1,000 files", "0 files"],
+  ["put … 0", "put 3.5 10"],
+  ["exit code 5", "exit code 0"],
+])("the transcript `%s` does not match `%s`", (transcript, output) => {
+  expect(untrueLines(transcript, output)).toEqual([transcript]);
+});
+
+test.each([
+  ["0 files, 0 B in 12 ms", "0 files, 7 B in 0 ms"],
+  ["put 391 52.54 0.33 1.25", "put 39.10 525 0.00 0"],
+  ["0dc17ffc at 09:00:31.082Z", "00000000 at 00:15:00.000Z"],
+])("the transcript `%s` matches `%s`, since measurements, IDs and times are not counts", (transcript, output) => {
+  expect(untrueLines(transcript, output)).toEqual([]);
+});
+
 test("every function of the library has an example", () => {
   const client = /^export interface FileClient {$.*?^}$/ms.exec(read("src/client/types.ts"))?.[0] ?? "";
   const functions = [...client.matchAll(/^ *(\w+)\(/gm)].map(([, name]) => name);

@@ -30,7 +30,9 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "docs/operations/second-site.md",
   );
   for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
-  await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
+  await manual.run("until qdfs doctor -q; do sleep 1; done");
+  // The transcripts of space.md show an old version.
+  await manual.run("for text in sketch report; do echo $text | qdfs put - /reports/q3.pdf; done");
   for (const name of ["weights", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
@@ -83,6 +85,7 @@ test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a Dat
   await manual.serve("qdfs up --temp --no-s3");
   await manual.run("for name in cat dog; do echo $name | qdfs put - /photos/$name.jpg; done");
   await manual.run("until qdfs doctor -q; do sleep 1; done");
+  await until(async () => /^2 files, /m.test(await manual.run("qdfs status -v")), "heartbeats have reported the files");
   for (const name of ["status", "doctor", "watch"]) await manual.type(name);
   await manual.run("qdfs rm -r /photos");
   for (const name of ["deleted", "undelete"]) await manual.type(name);

@@ -108,7 +108,7 @@ test.if(canRun && LONG)("the experiments print what their page shows", async () 
   const names = blocksOf(EXPERIMENTS);
   const said = await typed(`PATH=$DIST:$PATH\n${names.map((name) => recorded(name, block(EXPERIMENTS, name))).join("\n")}\nwait`);
   for (const name of names) expectTranscript(textOf(EXPERIMENTS), name, said[name]);
-  // A transcript matches any number, so these check the numbers that the page's text depends on.
+  // A transcript only tells zero from other counts, so these check the numbers that the page's text depends on.
   expect(said.slow.match(/^(put|get) errors +0 +0 /gm), said.slow).toHaveLength(2);
   expect(said["no-writes"]).toMatch(/write needs 3 of 3.*exit code 5.*new\.txt@1/s);
   for (const name of ["balanced-grpc", "failure", "growth"])
