@@ -1,9 +1,10 @@
 /** Makes the clusters in this process cheaper, for tests whose subject is neither placement nor caching. */
-import { spyOn } from "bun:test";
+import { afterAll, beforeAll, spyOn } from "bun:test";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { CacheGroup } from "../../src/client/cluster/cache-group.ts";
 import * as connecting from "../../src/client/connect.ts";
 import * as placement from "../../src/core/cluster/map/placement.ts";
+import { LONG } from "./long.ts";
 
 const PARTITIONS = 8;
 const { connect } = connecting;
@@ -32,4 +33,14 @@ export function lightenClusters(): Disposable {
       if (--holders === 0) for (const spy of spies) spy[Symbol.dispose]();
     },
   };
+}
+
+/** Lightens all clusters of a test file, except in the long run. Call it before the hooks that start them. */
+export function useLightClusters(): void {
+  if (LONG) return;
+  let lightening: Disposable | undefined;
+  beforeAll(() => {
+    lightening = lightenClusters();
+  });
+  afterAll(() => lightening?.[Symbol.dispose]());
 }
