@@ -10,6 +10,7 @@ import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
 import { requireWritable, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
 import { parseAddresses } from "../../src/core/base/units.ts";
 import { readSecretFile, secretOfVariable } from "../../src/host/local/small-file.ts";
+import { LONG } from "../support/long.ts";
 import { runCli } from "./run-cli.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "qdfs-configure-"));
@@ -115,14 +116,18 @@ test("a token that lacks its quotes is not shown", async () => {
 
 test.each([
   ["supernode", "port = 70000"],
-  ["supernode", 'quorum = "n=3,w=1,r=1"'],
-  ["supernode", 'keep-for = "soon"'],
   ["datanode", 'capacity = "much"'],
-  ["datanode", 'advertise = "no where"'],
-  ["up", 'host = "127.0.0.1:9000"'],
   ["s3", 'host = "http://127.0.0.1"'],
   ["up", "encrypt = true"],
-  ["s3", 'log-format = "xml"'],
+  ...(LONG
+    ? [
+        ["supernode", 'quorum = "n=3,w=1,r=1"'],
+        ["supernode", 'keep-for = "soon"'],
+        ["datanode", 'advertise = "no where"'],
+        ["up", 'host = "127.0.0.1:9000"'],
+        ["s3", 'log-format = "xml"'],
+      ]
+    : []),
 ])("qdfs %s names the line of %s, which it refuses", async (server, line) => {
   const file = fileWith(`data = "${dir}/unused"\n[${server}]\n${line}\n`);
   const { exit, stderr } = await runCli([server, "--config", file]);

@@ -1,4 +1,5 @@
 /** `qdfs share` and the web console find the gateway's address by themselves. */
+
 import { expect, test } from "bun:test";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { seenThrough, urlOf } from "../../src/core/cluster/map/s3-endpoint.ts";
@@ -7,7 +8,10 @@ import { GatewayPorts } from "../../src/supernode/monitoring/gateway-ports.ts";
 import { Visitor } from "../frontends/console/shared-console.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
 import { until } from "../support/harness.ts";
+import { useLightClusters } from "../support/light-clusters.ts";
 import { type Run, runCli } from "./run-cli.ts";
+
+useLightClusters();
 
 const GATEWAY = { host: "0.0.0.0", port: 9000, tls: false, console: false, publicUrl: "", region: "us-east-1", ageMs: 0 };
 

@@ -1,10 +1,12 @@
 /** Versions that are written chunk by chunk, in the cluster in memory. */
+
 import { expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, MIB, UPLOAD_BYTES_MAX, UPLOAD_KEPT_MS } from "../../src/core/limits.ts";
 import { chunkId, chunksOf, plainExtents } from "../../src/core/wire/extents.ts";
 import { etagOf } from "../../src/frontends/s3-protocol/attributes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { collect, someBytes } from "./fakes.ts";
 
@@ -13,7 +15,7 @@ const ORPHAN_AGE_MS = 2_000;
 
 async function made(shape = {}) {
   await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, ...shape });
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: LONG ? 64 : 8, ...shape });
   const client = await cluster.client();
   const until = (promise) => cluster.until(promise);
   const read = async (path) => Buffer.from((await until(client.read(path))).bytes);

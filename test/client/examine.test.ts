@@ -1,6 +1,7 @@
 /**
  * What `qdfs doctor` learns about a simulated cluster: who answers, whose clock is wrong, which files have fewer than N copies.
  */
+
 import { beforeAll, describe, expect, test } from "bun:test";
 import { DOCTOR_LOOK_AGAIN_MS } from "../../src/client/admin/file-health.ts";
 import type { Client } from "../../src/client/client.ts";
@@ -8,6 +9,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { diagnose, isHealthy } from "../../src/core/doctor/diagnose.ts";
 import { answering } from "../../src/core/doctor/observations.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../support/long.ts";
 import { someBytes } from "./fakes.ts";
 
 const CHUNKED_BYTES = 9_000; // three chunks
@@ -17,7 +19,7 @@ const FILES_MAX = 1_000;
 beforeAll(async () => await warmUpChecksums(8));
 
 async function began(files: number): Promise<{ cluster: MemoryCluster; client: Client }> {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: LONG ? 64 : 8 });
   const client = await cluster.client();
   for (let index = 0; index < files; index++) await cluster.until(client.put(`/f${index}`, someBytes(100, index)));
   cluster.runtime.advance(3_000);

@@ -18,7 +18,7 @@ const collecting = { keepVersions: 0, garbage: { tombstoneGraceMs: 60_000, orpha
 
 async function made(shape = {}, seed = 1) {
   await warmUpChecksums(16);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, ...shape }, seed);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: LONG ? 64 : 8, ...shape }, seed);
   const client = await cluster.client();
   const until = (promise) => cluster.until(promise);
   const read = async (path) => {
@@ -54,7 +54,7 @@ test.each(SEEDS)("random patches do what they do to an array of bytes (SEED=%i)"
   const amount = (chunks) => oneOf(below(20), below(chunks * CHUNK_BYTES), nearEdge(chunks));
   let expected = Buffer.from(someBytes(amount(6), seed));
   await until(client.put("/a", expected));
-  for (let step = 0; step < 40; step += 1) {
+  for (let step = 0; step < (LONG ? 40 : 15); step += 1) {
     const edits = Array.from({ length: below(4) }, () => ({
       offset: oneOf("end", amount(8), amount(8)),
       bytes: someBytes(amount(2), 1 + below(1e6)),

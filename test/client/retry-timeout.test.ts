@@ -14,7 +14,7 @@ const LARGE = someBytes(3 * 4096);
 
 async function made(seed = 1, retryTimeoutMs = RETRY_TIMEOUT_MS) {
   await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, seed);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: LONG ? 64 : 8 }, seed);
   return { cluster, client: await cluster.client("mount", retryTimeoutMs) };
 }
 
@@ -39,7 +39,9 @@ function crash(cluster, nodes) {
 
 const SEEDS = Array.from({ length: LONG ? 12 : 1 }, (_, index) => index + 1);
 
-test.each(Object.keys(OUTAGES).flatMap((outage) => SEEDS.map((seed) => [outage, seed])))(
+const TESTED_OUTAGES = LONG ? Object.keys(OUTAGES) : ["two DataNodes crash", "two DataNodes freeze"];
+
+test.each(TESTED_OUTAGES.flatMap((outage) => SEEDS.map((seed) => [outage, seed])))(
   "when %s for 20 s, reads and changes wait, and each change is applied once (seed %i)",
   async (outage, seed) => {
     const { cluster, client } = await made(seed);

@@ -290,7 +290,7 @@ export function catalogueStoreConformance(name: string, open: () => OpenedStore<
               for (const query of queries) compareNames(store, files, query);
             }),
         ),
-        { numRuns: LONG ? 20 : 8 },
+        { numRuns: LONG ? 20 : 4 },
       ));
 
     test("a listed name has the facts of its file", () =>
@@ -382,7 +382,7 @@ export function catalogueStoreConformance(name: string, open: () => OpenedStore<
             if (reopen !== undefined) compare(reopen(), model);
           }),
         ),
-        { numRuns: LONG ? 60 : 15 },
+        { numRuns: LONG ? 60 : 5 },
       ));
   });
 }

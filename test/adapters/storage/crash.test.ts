@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { codeOf } from "../../../src/core/base/errors.ts";
+import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, ballotOf, writes } from "../conformance/node-writes.ts";
@@ -25,7 +26,7 @@ async function killedAfter(path: string, first: number, acknowledgements: number
 test("every acknowledged commit survives SIGKILL, and no commit survives in part", async () => {
   const path = join(temporary(), "node.db");
   let first = 1;
-  for (let round = 0; round < 4; round += 1) {
+  for (let round = 0; round < (LONG ? 4 : 2); round += 1) {
     const acknowledged = await killedAfter(path, first, 30 + 70 * round);
     const store = SqliteNodeStore.open(path, "disk-1");
     expect(store.sequence).toBeGreaterThanOrEqual(acknowledged);

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { PathFilter } from "../../../src/adapters/storage/datanode/path-filter.ts";
+import { LONG } from "../../support/long.ts";
 
 const path = (index: number) => `/directory/file-${index}`;
-/** So many paths need three parts of the filter. The first one has room for 2^16. */
-const MANY = 300_000;
+/** So many paths need three parts of the filter, or two in the default tests. The first one has room for 2^16. */
+const MANY = LONG ? 300_000 : 80_000;
 
 test("added paths are found, and hardly any others, however many there are", () => {
   const filter = new PathFilter();

@@ -4,6 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { MemorySpool } from "../../../src/adapters/storage/memory/memory-spool.ts";
 import { openSpool } from "../../../src/adapters/storage/spool.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
+import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -48,7 +49,7 @@ describe.each([
     };
     const fresh = () => ({ file: spool.create(capacity), model: new Uint8Array(capacity) });
     const files = Array.from({ length: 8 }, fresh);
-    for (let step = 0; step < 1_500; step += 1) {
+    for (let step = 0; step < (LONG ? 1_500 : 500); step += 1) {
       const at = below(files.length);
       const { file, model } = files[at];
       const offset = below(below(2) ? capacity : 3_000);

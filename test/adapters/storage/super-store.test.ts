@@ -46,7 +46,7 @@ mapStoreConformance("SQLite", () => onDisk((path) => new SqliteMapStore(path)));
 mapStoreConformance("encrypted SQLite", () => onDisk((path) => new SqliteMapStore(path, KEY)));
 mapStoreConformance("memory", () => ({ store: new MemoryMapStore(), dispose: () => {} }));
 eventStoreConformance("SQLite", () => onDisk((path) => SqliteEventStore.open(path)));
-eventStoreConformance("encrypted SQLite", () => onDisk((path) => SqliteEventStore.open(path, KEY)));
+if (LONG) eventStoreConformance("encrypted SQLite", () => onDisk((path) => SqliteEventStore.open(path, KEY)));
 if (LONG) eventStoreConformance("memory", () => ({ store: new MemoryEventStore(), dispose: () => {} }));
 catalogueStoreConformance("SQLite", () => onDisk((path) => SqliteCatalogueStore.open(path)));
 catalogueStoreConformance("encrypted SQLite", () => onDisk((path) => SqliteCatalogueStore.open(path, KEY)));

@@ -1,4 +1,5 @@
 /** The chain of an audit log. Whoever changes a line is found, unless they change all hashes, here and elsewhere. */
+
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
@@ -12,6 +13,7 @@ import {
 } from "../../../src/core/access/audit-chain.ts";
 import type { Seal } from "../../../src/core/wire/messages.ts";
 import { codePoint } from "../../fuzz/texts.ts";
+import { LONG } from "../../support/long.ts";
 
 const TIME = "2026-10-01T12:00:00.000Z";
 const SERVER = "dn-1";
@@ -78,7 +80,7 @@ describe("an audit log", () => {
         fc.pre(changed.join("\n") !== lines.join("\n"));
         expect(flawsIn(changed, last)).not.toEqual([]);
       }),
-      { numRuns: 1_000 },
+      { numRuns: LONG ? 1_000 : 200 },
     );
   });
 

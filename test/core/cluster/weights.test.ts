@@ -1,8 +1,10 @@
 /** Weights by size, measured on the real placement. */
+
 import { expect, test } from "bun:test";
 import { withHolders } from "../../../src/core/cluster/capacity/holders.ts";
 import { evenFitBytes, fillingOf, fitWeights, weightOfSize, withWeights } from "../../../src/core/cluster/capacity/weights.ts";
 import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
+import { LONG } from "../../support/long.ts";
 import { mapOf } from "../doctor/fakes.ts";
 
 const GIB = 2 ** 30;
@@ -20,10 +22,14 @@ function usable(map, sizes) {
 }
 
 test.each([
-  ["six disks of one machine", [100, 100, 100, 200, 200, 200], []],
   ["four disks, two of which need every partition", [100, 100, 200, 200], []],
   ["three machines with a small and a large disk", [50, 250, 100, 200, 150, 150], [..."aabbcc"]],
-  ["five unequal machines", [100, 100, 150, 200, 250], [..."abcde"]],
+  ...(LONG
+    ? [
+        ["six disks of one machine", [100, 100, 100, 200, 200, 200], []],
+        ["five unequal machines", [100, 100, 150, 200, 250], [..."abcde"]],
+      ]
+    : []),
 ])("%s fill evenly", (_, sizesGib, hosts) => {
   const { map, sizes } = clusterOf(sizesGib, hosts);
   expect(usable(map, sizes)).toBeLessThan(0.7);

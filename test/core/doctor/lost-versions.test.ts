@@ -1,16 +1,18 @@
 /** When every copy of a version is damaged, the commands that the doctor prints end the alarm. */
+
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+import { LONG } from "../../support/long.ts";
 
 beforeAll(() => warmUpChecksums(8));
 
 /** A cluster with the file /f. */
 async function start(n: number, kind: string) {
-  const cluster = new MemoryCluster({ n, w: Math.min(n, 2), r: Math.min(n, 2) });
+  const cluster = new MemoryCluster({ n, w: Math.min(n, 2), r: Math.min(n, 2), partitions: LONG ? 64 : 8 });
   const client = await cluster.client();
   await cluster.until(client.put("/f", someBytes(kind === "small" ? 100 : 4096, 1)));
   if (kind === "coded") await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));

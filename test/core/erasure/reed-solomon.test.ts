@@ -7,6 +7,7 @@ import { KERNEL_MODULE } from "../../../src/core/erasure/kernel-module.ts";
 import { decodeData } from "../../../src/core/erasure/reed-solomon.ts";
 import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../../../src/core/limits.ts";
 import { shardName } from "../../../src/core/wire/stripe.ts";
+import { LONG } from "../../support/long.ts";
 
 // The oracle shares nothing with the product: it multiplies bit by bit, and divides by searching.
 function times(a, b) {
@@ -37,7 +38,7 @@ test("the kernel makes the same parity as plain arithmetic, also across its tile
     expect(Buffer.concat(data).subarray(0, size)).toEqual(Buffer.from(bytesOf(size, seed)));
     for (let i = 0; i < code.m; i += 1) expect(shards[code.k + i]).toEqual(plainParity(data, i));
   });
-  fc.assert(property, { seed: 1, numRuns: 40, examples: [[{ k: 2, m: 4 }, 2 * 16_384 + 2, 1]] });
+  fc.assert(property, { seed: 1, numRuns: LONG ? 40 : 8, examples: [[{ k: 2, m: 4 }, 2 * 16_384 + 2, 1]] });
 });
 
 test("any k shards give the data", () => {
@@ -51,7 +52,7 @@ test("any k shards give the data", () => {
     decodeData(new Map(places.map((place) => [place, shards[place]])), lacking);
     for (const [place, bytes] of lacking) expect(bytes).toEqual(shards[place]);
   });
-  fc.assert(property, { seed: 2, numRuns: 300 });
+  fc.assert(property, { seed: 2, numRuns: LONG ? 300 : 60 });
 });
 
 test("shards and their names never change, because they are on disks", () => {

@@ -34,7 +34,7 @@ describe("with one DataNode slowed tenfold", () => {
     },
   );
 
-  test("if every read needs every replica nothing helps, so the slowness is real", async () => {
+  test.if(LONG)("if every read needs every replica nothing helps, so the slowness is real", async () => {
     const slowed = await SlowedCluster.start({ n: 3, w: 1, r: 3 }, 1);
     const healthy = await slowed.read(READS, 16);
     slowed.slow(SLOW_NODE, TENFOLD);

@@ -40,7 +40,7 @@ describe("protobufjs writes the same of any", () => {
         }
         expect(codecOf(name).encode(fields, sizeBytes).equals(theirs)).toBe(true);
       }),
-      { numRuns: LONG ? 60 : 4 },
+      { numRuns: LONG ? 60 : 2 },
     );
   });
 });
@@ -53,7 +53,7 @@ describe("protobufjs reads the same of any", () => {
         const theirs = type.toObject(type.decode(bytes), { defaults: true, longs: Number });
         expect(codecOf(name).decode(bytes)).toEqual(theirs);
       }),
-      { numRuns: LONG ? 60 : 4 },
+      { numRuns: LONG ? 60 : 2 },
     );
   });
 });

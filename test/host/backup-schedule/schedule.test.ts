@@ -19,7 +19,8 @@ const local = (day: number, hours: number, minutes = 0) => new Date(2026, 0, day
 
 /** Every DataNode makes the minutes of waiting more expensive, so only the long tests always have three. */
 async function scheduled({ runMs = 20_000, isReplicated = LONG } = {}) {
-  const cluster = new MemoryCluster(isReplicated ? { n: 3, w: 2, r: 2 } : { n: 1, w: 1, r: 1 });
+  const quorum = isReplicated ? { n: 3, w: 2, r: 2 } : { n: 1, w: 1, r: 1 };
+  const cluster = new MemoryCluster({ ...quorum, partitions: LONG ? 64 : 8 });
   const { runtime } = cluster;
   const client = await cluster.client();
   const at = new Date(runtime.clock.wallMs() + 12 * HOUR).toTimeString().slice(0, 5);

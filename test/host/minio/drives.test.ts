@@ -66,21 +66,20 @@ test("any three of the six shards that MinIO 2025-01 wrote give the content", ()
   }
 });
 
-test.each([
-  [1, 1],
-  [3, 2],
-  [8, 8],
-])("the code %d+%d is read without its first drives, which are reported", async (k, m) => {
-  const minio = newSet(k, m);
-  const parts = [randomBytes(125).toString("hex"), "x"];
-  minio.object("docs/empty", { body: "" });
-  minio.object("docs/inline", { body: parts[0], blockBytes: 100 });
-  minio.object("docs/parts", { body: parts.map((text) => Buffer.from(text)), blockBytes: 100 });
-  const objects = ["docs/empty=", `docs/inline=${parts[0]}`, `docs/parts=${parts.join("")}`];
-  expect(await check(minio.roots.toReversed())).toMatchObject({ objects, obstacles: [], remnants: 0 });
-  for (const root of minio.roots.slice(0, m)) rmSync(root, { recursive: true });
-  expect(await check(minio.roots)).toMatchObject({ objects, obstacles: [MISSING] });
-});
+test.each([[1, 1], [3, 2], ...(LONG ? [[8, 8]] : [])])(
+  "the code %d+%d is read without its first drives, which are reported",
+  async (k, m) => {
+    const minio = newSet(k, m);
+    const parts = [randomBytes(125).toString("hex"), "x"];
+    minio.object("docs/empty", { body: "" });
+    minio.object("docs/inline", { body: parts[0], blockBytes: 100 });
+    minio.object("docs/parts", { body: parts.map((text) => Buffer.from(text)), blockBytes: 100 });
+    const objects = ["docs/empty=", `docs/inline=${parts[0]}`, `docs/parts=${parts.join("")}`];
+    expect(await check(minio.roots.toReversed())).toMatchObject({ objects, obstacles: [], remnants: 0 });
+    for (const root of minio.roots.slice(0, m)) rmSync(root, { recursive: true });
+    expect(await check(minio.roots)).toMatchObject({ objects, obstacles: [MISSING] });
+  },
+);
 
 test("shards keep their order although MinIO has overwritten EcIndex while it replaced the metadata", async () => {
   const [minio, EcDist] = [newSet(), [3, 4, 1, 2]];

@@ -1,4 +1,5 @@
 /** The guards of a move on several drives. Most tests replace the copy itself with one put, which is much quicker. */
+
 import { afterAll, afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,10 +22,13 @@ import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { inspectDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { useLightClusters } from "../../support/light-clusters.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { DriveSetWriter } from "./drive-set.ts";
 import { hashesIn, MinioWriter, uuid } from "./writer.ts";
+
+useLightClusters();
 
 const newDir = temporaryDirs();
 const runtime = realRuntime("quiet");

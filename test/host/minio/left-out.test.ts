@@ -26,7 +26,7 @@ const pathOf = (key: string) => `/${BUCKET}/${key}`;
 /** Each key has these versions at the source. */
 async function moved(keys: readonly string[], versions: readonly (string | undefined)[] = ["old"], settings = {}) {
   const hasVersions = versions.length > 1;
-  const site = await openSite({ hasVersions });
+  const site = await openSite({ hasVersions, shape: { partitions: LONG ? 64 : 8 } });
   const { client, runtime, source, until } = site;
   for (const key of keys) for (const content of versions) source.write(key, content);
   await until(client.requireFeature("leftOutObjects", "it works"));

@@ -18,11 +18,14 @@ import { Pace } from "../../../src/host/minio/pace.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { useLightClusters } from "../../support/light-clusters.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { encryptVersion } from "./encoders.ts";
 import { keyOf, send, statusOf } from "./requests.ts";
 import { hashesIn, MinioWriter, policyOf, statement, TIME_MS, uuid, VERSIONED } from "./writer.ts";
+
+useLightClusters();
 
 const newDir = temporaryDirs();
 const FLAGS = { ignoreMinio: false, removeMinio: false };

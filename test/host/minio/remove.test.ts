@@ -1,4 +1,5 @@
 /** Each guard of `--remove-minio`. The tests write the copies and the inventory themselves, which is much quicker than a move. */
+
 import { afterAll, afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -14,9 +15,12 @@ import { Pace } from "../../../src/host/minio/pace.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { readVoted } from "../../../src/host/minio/vote.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { useLightClusters } from "../../support/light-clusters.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { hashesIn, MinioWriter, statement, uuid } from "./writer.ts";
+
+useLightClusters();
 
 const newDir = temporaryDirs();
 const FLAGS = { ignoreMinio: false, removeMinio: true };

@@ -1,4 +1,5 @@
 /** Each guard of a deletion or overwrite in `qdfs sync`. The command runs in this process, where faults can be injected. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, mock, spyOn, test } from "bun:test";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -14,8 +15,11 @@ import { LocalSide } from "../../../src/host/sync/local-side.ts";
 import { NameClaims } from "../../../src/host/sync/name-claims.ts";
 import { itemAt } from "../../../src/host/sync/walk.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { useLightClusters } from "../../support/light-clusters.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+
+useLightClusters();
 
 const newDir = temporaryDirs();
 let s3: ServedS3;

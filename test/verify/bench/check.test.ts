@@ -196,7 +196,7 @@ describe("bench --operations … --check", () => {
     test(`finds ${lie}`, async () => {
       const { run, target } = setUp();
       plant(target);
-      expect((await checkOf(run({ operations, duration: LONG ? "300ms" : "100ms" }))).verdict).toBe("violated");
+      expect((await checkOf(run({ operations, duration: LONG ? "300ms" : "30ms" }))).verdict).toBe("violated");
     });
   }
 });

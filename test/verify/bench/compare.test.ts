@@ -5,6 +5,7 @@ import { compare, comparisonLines } from "../../../src/verify/bench/compare.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
 import { resultsOf } from "../../../src/verify/bench/result-file.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
+import { LONG } from "../../support/long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 /** A line of a result file. */
@@ -14,7 +15,7 @@ async function resultLine(flags: PlanFlags, delayMs = 1, cores = 2): Promise<str
   target.delayMs = () => delayMs;
   const origin = { ...ORIGIN, machine: { ...ORIGIN.machine, cores } };
   return JSON.stringify(
-    await world.until(runBench(target, planOf({ duration: "2s", files: "10", ...flags }), world, { origin })),
+    await world.until(runBench(target, planOf({ duration: LONG ? "2s" : "200ms", files: "10", ...flags }), world, { origin })),
   );
 }
 

@@ -7,6 +7,7 @@ import { pageOf } from "../../../src/verify/bench/page.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
+import { LONG } from "../../support/long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 async function resultOf(flags: PlanFlags, command = ORIGIN.command): Promise<{ result: BenchResult; log: string }> {
@@ -36,7 +37,7 @@ describe("the page", () => {
 
   test("has its tags in order", async () => {
     for (const flags of [{}, { mix: "state-query" }, { only: "put", duration: "100ms" }, { check: true, untilStable: true }]) {
-      const page = pageOf((await resultOf(flags)).result);
+      const page = pageOf((await resultOf({ duration: LONG ? "5s" : "2s", ...flags })).result);
       const open: string[] = [];
       for (const [, closing, name = "", rest = ""] of page.matchAll(/<(\/?)([a-z][a-z0-9]*)([^>]*)>/g)) {
         if (closing === "/") expect(open.pop()).toBe(name);

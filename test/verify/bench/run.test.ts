@@ -25,7 +25,7 @@ describe("the mixes", () => {
   ] as const) {
     test(`${mix} does ${share * 100} gets in a hundred operations`, async () => {
       const { run } = setUp();
-      const { operations } = await run({ mix, duration: "2s", files: "50" });
+      const { operations } = await run({ mix, duration: LONG ? "2s" : "300ms", files: "50" });
       const { put, get, ls } = operations;
       expect(get.count / (get.count + put.count)).toBeCloseTo(share, 1);
       expect(ls.count).toBe(0);

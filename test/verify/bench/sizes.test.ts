@@ -3,6 +3,7 @@ import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { MIXED, maxBytesOf, meanBytesOf, minBytesOf, parseSizes, type Sizes, sizeAt } from "../../../src/verify/bench/sizes.ts";
 import { contentBlock, Values } from "../../../src/verify/bench/values.ts";
+import { LONG } from "../../support/long.ts";
 
 const KIB = 1024;
 const MIXES: Sizes = { kind: "mixed" };
@@ -60,9 +61,10 @@ describe("contents of many sizes", () => {
     "of %p are as long as their put's number says",
     (sizes) => {
       const [values, reader] = [new Values(sizes, block), new Values(sizes, block)];
-      const contents = Array.from({ length: 200 }, () => values.next());
-      expect(new Set(contents.map(({ byteLength }) => byteLength)).size).toBeGreaterThan(150);
-      expect(new Set(contents.map((content) => reader.idOf(content))).size).toBe(200);
+      const count = LONG ? 200 : 40;
+      const contents = Array.from({ length: count }, () => values.next());
+      expect(new Set(contents.map(({ byteLength }) => byteLength)).size).toBeGreaterThan(0.75 * count);
+      expect(new Set(contents.map((content) => reader.idOf(content))).size).toBe(count);
       for (const content of contents) {
         expect(reader.idOf(content)).not.toStartWith("damaged:");
         // Content that is cut at the end of a block is otherwise valid.

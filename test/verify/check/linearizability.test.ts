@@ -4,6 +4,7 @@ import { searchOrder } from "../../../src/verify/check/file-search.ts";
 import { operationLine } from "../../../src/verify/check/format.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { checkHistory } from "../../../src/verify/check/linearizability.ts";
+import { LONG } from "../../support/long.ts";
 import { spoiltHistory, trueHistory } from "./arbitrary.ts";
 import { failedPut, get, put, restore, rm, unknownPut, unknownRm } from "./write.ts";
 
@@ -305,7 +306,7 @@ describe("what it costs", () => {
     expect(checkHistory(history, { stepsMax: 0 }).verdict).toBe("ok");
   });
 
-  test("is little with many unknown outcomes, with violations, and without versions", () => {
+  test.if(LONG)("is little with many unknown outcomes, with violations, and without versions", () => {
     const steps = (histories: readonly RecordedOperation[][]) =>
       histories.reduce((sum, history) => sum + searchOrder(history, SEARCH).steps, 0) / histories.length;
     const sample = (arbitrary: fc.Arbitrary<RecordedOperation[]>) => fc.sample(arbitrary, { numRuns: 200, seed: 5 });

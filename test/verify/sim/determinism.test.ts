@@ -25,7 +25,8 @@ test.if(LONG)("the same seed gives the same run in one process, to the byte, and
 });
 
 test("two processes agree on the digest of a sweep", async () => {
-  const sweep = async () => JSON.parse(await sim({ seed: 11, seeds: SWEEP, recipe: "all", ...OPERATIONS }, "--json"));
+  const sweep = async () =>
+    JSON.parse(await sim({ seed: 11, seeds: SWEEP, recipe: LONG ? "all" : "swarm", ...OPERATIONS }, "--json"));
   const [first, second] = await Promise.all([sweep(), sweep()]);
   expect(first).toMatchObject({ seeds: SWEEP, violations: 0 });
   expect(second.digest).toBe(first.digest);

@@ -7,8 +7,8 @@ import { sim } from "./program.ts";
 const SEEDS = SEARCH ? 2_000 : 500;
 /** Processes that share these seeds. */
 const SWEEPS = SEARCH ? 4 : 1;
-/** A mixture of faults, and one recipe for each optional part of the system. The long tests run all recipes. */
-const MAIN_RECIPES = ["swarm", "low-disks", "shard-loss", "supernodes", "mounts"];
+/** A mixture of faults, and the recipe that checks what automatic purging must keep. The long tests run all recipes. */
+const MAIN_RECIPES = ["swarm", "low-disks"];
 
 async function expectClean(flags: { seed: number; seeds?: number; recipe: string; ops?: number }): Promise<void> {
   expect(JSON.parse(await sim(flags, "--json"))).toMatchObject({ seeds: flags.seeds ?? 1, violations: 0 });

@@ -1,4 +1,5 @@
 /** How our gRPC server treats standard clients, strangers, and the operator who starts and stops it. */
+
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
@@ -15,6 +16,7 @@ import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
 import type { AnswerBody } from "../../../../src/core/wire/messages.ts";
+import { LONG } from "../../../support/long.ts";
 import { HANG_MS, until } from "../../../support/patience.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { heldOf, readOf, serviceOf, TestCounter } from "../../conformance/session.ts";
@@ -110,7 +112,7 @@ describe("a standard client", () => {
     expect(failure?.reservedRange).toEqual([{ start: 4, end: 5 }]);
   });
 
-  test("finds the same in the compiled executable", async () => {
+  test.if(LONG)("finds the same in the compiled executable", async () => {
     const dir = mkdtempSync(join(tmpdir(), "qdfs-compiled-"));
     closing.push(() => rmSync(dir, { recursive: true }));
     const build = [

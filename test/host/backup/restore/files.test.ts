@@ -12,9 +12,12 @@ import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { chooseGeneration } from "../../../../src/host/backup/restore/selection.ts";
 import { activateRules } from "../../../../src/host/backup/settings/paused-rules.ts";
 import { Receiver } from "../../../frontends/s3/receiver.ts";
+import { useLightClusters } from "../../../support/light-clusters.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { runtime, type Store, startStore } from "./store.ts";
+
+useLightClusters();
 
 const bytes = (text: string) => Buffer.from(text);
 

@@ -1,8 +1,12 @@
 /** A restore names who gains access through it. */
+
 import { expect, test } from "bun:test";
 import { NO_ACCESS_CHANGE } from "../../../../src/frontends/iam/gains/report.ts";
+import { useLightClusters } from "../../../support/light-clusters.ts";
 import { LONG } from "../../../support/long.ts";
 import { startStore } from "./store.ts";
+
+useLightClusters();
 
 test("restoring one file says that an empty, re-created bucket becomes public again, also in a dry run", async () => {
   await using store = await startStore();

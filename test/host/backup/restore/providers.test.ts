@@ -11,11 +11,14 @@ import { recordProvider } from "../../../../src/frontends/iam/users/sign-ins.ts"
 import { explainAccess } from "../../../../src/frontends/s3/gateway/explain.ts";
 import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { TestProvider } from "../../../frontends/iam/oidc/test-provider.ts";
+import { useLightClusters } from "../../../support/light-clusters.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { send, webIdentity } from "../../minio/requests.ts";
 import { policyOf, statement } from "../../minio/writer.ts";
 import { runtime, type Store, startStore } from "./store.ts";
+
+useLightClusters();
 
 const COMMON = { issuer: "https://auth.example.com", clientId: "qdfs", rolePolicies: [], grants: [], isFromMinio: false };
 const SSO = { ...COMMON, name: "sso", policyClaim: "policy" };

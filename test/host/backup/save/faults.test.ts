@@ -22,7 +22,10 @@ function newKey(): string {
   return file;
 }
 
-/** Calls `disturb` once for each target operation of a run that adds one generation and expires another. */
+/**
+ * Calls `disturb` once for each target operation of a run that adds one generation and expires another. The default tests take
+ * only the first and the last operation of each kind in each folder.
+ */
 async function forEachOperation(disturb) {
   const site = await openSite({ keyFile: newKey() });
   await site.put("/same", "same");
@@ -36,7 +39,9 @@ async function forEachOperation(disturb) {
   const operations = [];
   await site.save({ around: async (what, operation) => operations.push(what) && operation() });
   expect(operations.join()).toMatch(/put packs.*put generations.*delete generations.*delete packs/);
+  const kinds = operations.map((what) => what.split("/")[0]);
   for (const [index, what] of operations.entries()) {
+    if (!LONG && index !== kinds.indexOf(kinds[index]) && index !== kinds.lastIndexOf(kinds[index])) continue;
     site.target.files = new Map(before);
     const code = await disturb(site, index);
     expect([what, (await site.verify()).found]).toEqual([what, []]);

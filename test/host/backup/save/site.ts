@@ -1,4 +1,5 @@
 /** A store and a backup target, both in memory. */
+
 import { warmUpChecksums } from "../../../../src/core/base/checksum.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
@@ -6,13 +7,14 @@ import { BackupLock } from "../../../../src/host/backup/save/lock.ts";
 import { saveStore } from "../../../../src/host/backup/save/save.ts";
 import { verifyBackup } from "../../../../src/host/backup/save/verify.ts";
 import { MemoryCluster } from "../../../datanode/memory-cluster.ts";
+import { LONG } from "../../../support/long.ts";
 import { MemoryTarget, NO_TIMERS } from "./memory-target.ts";
 
 const progress = { advance() {}, spare() {}, expect() {} };
 
 export async function openSite({ keyFile = undefined, shape = {} } = {}) {
   await warmUpChecksums(32);
-  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, isOpen: true, ...shape });
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, isOpen: true, partitions: LONG ? 64 : 8, ...shape });
   const { runtime } = cluster;
   const client = await cluster.client();
   const target = new MemoryTarget();
