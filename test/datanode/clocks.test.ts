@@ -13,6 +13,7 @@ import { idOf, NULL, storedId, storedVersions } from "../../src/frontends/bucket
 import { shareLink } from "../../src/frontends/iam/keys/share-link.ts";
 import { addUser } from "../../src/frontends/iam/users/changes.ts";
 import { UserRegister } from "../../src/frontends/iam/users/register.ts";
+import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { collectingCluster, HOUR_MS } from "./garbage/collecting-cluster.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -66,18 +67,27 @@ async function withLockedFiles(...machines: string[]) {
   };
 }
 
-test.each([YEAR_MS, -YEAR_MS])("one machine of three is outvoted although it has most DataNodes (%d ms)", async (skewMs) => {
-  const { cluster, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles("big", "big", "big", "two", "three");
-  cluster.skewClock(1, skewMs);
-  settle();
-  expect(await discards()).toEqual(["NOT_ALLOWED"]);
-  expect(await timeErrorMs()).toBeLessThan(1_000);
-  expect([alarms(2), alarms(4)]).toEqual([["clock"], []]);
-  expect(await findings()).toMatchObject([{ kind: "clock-skew", fix: ["timedatectl set-ntp true   # set the clock on big"] }]);
-  cluster.skewClock(1, 0);
-  settle();
-  expect([alarms(2), await findings()]).toEqual([[], []]);
-});
+test.each(LONG ? [YEAR_MS, -YEAR_MS] : [YEAR_MS])(
+  "one machine of three is outvoted although it has most DataNodes (%d ms)",
+  async (skewMs) => {
+    const { cluster, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles(
+      "big",
+      "big",
+      "big",
+      "two",
+      "three",
+    );
+    cluster.skewClock(1, skewMs);
+    settle();
+    expect(await discards()).toEqual(["NOT_ALLOWED"]);
+    expect(await timeErrorMs()).toBeLessThan(1_000);
+    expect([alarms(2), alarms(4)]).toEqual([["clock"], []]);
+    expect(await findings()).toMatchObject([{ kind: "clock-skew", fix: ["timedatectl set-ntp true   # set the clock on big"] }]);
+    cluster.skewClock(1, 0);
+    settle();
+    expect([alarms(2), await findings()]).toEqual([[], []]);
+  },
+);
 
 test("a new disk that was cut off for a minute does not date versions by its own clock", async () => {
   const { cluster, timeErrorMs } = await withLockedFiles("one", "two", "three");
@@ -186,16 +196,20 @@ test("after a jump, new locks and deletions age by the elapsed time, and older o
   expect([await discardOld(), await discardNew(), await due()]).toEqual([undefined, undefined, 2]);
 });
 
-test.each([
+const MORE_EVENTS = [
   "ahead on right write",
-  "ahead on right write off",
   "ahead on right write on write",
-  "on ahead write right off",
   "on ahead write right off on write",
   "on ahead off null on right write",
+  "on write behind confirm write off",
+];
+
+test.each([
+  "ahead on right write off",
+  "on ahead write right off",
   "ahead on right upgrade write",
   "behind on confirm write",
-  "on write behind confirm write off",
+  ...(LONG ? MORE_EVENTS : []),
 ])("no step of the clock makes a versioned bucket drop a version: %s", async (events) => {
   const { cluster, client, settle } = await withLockedFiles("one", "one", "one");
   const { runtime } = cluster;

@@ -8,6 +8,7 @@ import { WINDOW_OPERATIONS } from "../../src/core/register/decide.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import type { AnswerBody } from "../../src/core/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
+import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -214,7 +215,7 @@ describe("a cluster in memory", () => {
   });
 
   test("a put whose coordinator dies meanwhile is applied exactly once", async () => {
-    for (let delay = 0; delay < 3; delay += 0.1) {
+    for (let delay = 0; delay < 3; delay += LONG ? 0.1 : 0.4) {
       const cluster = new MemoryCluster();
       const client = await cluster.client();
       await cluster.until(client.put("/a", bytes("zero")));

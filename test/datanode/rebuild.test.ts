@@ -63,7 +63,9 @@ async function migrate(step: LeaveStep, writeMs = 100) {
 
 test.each([
   ["a rebuild stores 64 chunks at a time, so that they share flushes", LeaveStep.REMOVE_DEAD, 100, 64],
-  ["a rebuild stores at most 16 chunks at a time on a disk that cannot keep up", LeaveStep.REMOVE_DEAD, 2_100, 16],
+  ...(LONG
+    ? [["a rebuild stores at most 16 chunks at a time on a disk that cannot keep up", LeaveStep.REMOVE_DEAD, 2_100, 16]]
+    : []),
   ["a rebalancing stores 8 chunks at a time", LeaveStep.DRAIN, 100, 8],
 ])("%s", async (_, step, writeMs, expected) => {
   const [bytes, file] = [spyOn(MigrationThrottle.prototype, "bytes"), spyOn(MigrationThrottle.prototype, "file")];

@@ -6,6 +6,7 @@ import { bucketName } from "../../src/core/base/register-name.ts";
 import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { fileIdOf } from "../../src/core/register/file-id.ts";
+import { LONG } from "../support/long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 import { ending, failAt, movingCluster, restoreStepsAfterEach, stopAfter, WATCHED } from "./rename-faults.ts";
 
@@ -16,7 +17,7 @@ const { cluster, client, other, until, put, tree } = await movingCluster();
 const head = async (path: string) => (await until(client.head(path))) ?? Promise.reject(new Error(`no ${path}`));
 
 test("of two moves of one file, one wins, and the target of the other is untouched", async () => {
-  for (let race = 0; race < 20; race += 1) {
+  for (let race = 0; race < (LONG ? 20 : 4); race += 1) {
     const at = `/race${race}`;
     for (const name of ["a", "x", "y"]) await put(`${at}/${name}`, name);
     const first = ending(client.move(`${at}/a`, `${at}/x`));

@@ -7,6 +7,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { QUORUM_TIMEOUT_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/core/limits.ts";
+import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -108,9 +109,9 @@ function unplug({ network }: MemoryCluster, number: number): void {
 }
 
 test.each([
-  ["two processes have ended", [2, 3], (cluster: MemoryCluster, number: number) => cluster.crash(number)],
+  ...(LONG ? [["two processes have ended", [2, 3], (cluster: MemoryCluster, number: number) => cluster.crash(number)]] : []),
   ["two machines are dead", [2, 3], unplug],
-  ["all machines are dead", [1, 2, 3], unplug],
+  ...(LONG ? [["all machines are dead", [1, 2, 3], unplug]] : []),
 ])("a slow transfer does not delay the report that %s", async (_, dead, kill) => {
   for (const [name, request] of Object.entries(REQUESTS)) {
     const failsAfterMs = async (): Promise<number> => {

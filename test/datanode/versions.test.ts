@@ -278,7 +278,7 @@ test("a version that came back from the archive, and got a lock, is archived wit
 test("an old version can be read and copied while it is archived", async () => {
   const { client, cluster, until } = await versioned();
   const wrong: unknown[] = [];
-  for (let delay = 0; delay < 16; delay += 1) {
+  for (let delay = 0; delay < 16; delay += LONG ? 1 : 3) {
     const path = `/b/${delay}`;
     for (let version = 1; version <= 14; version += 1) await until(client.put(path, contentOf(version)));
     const writes = (async () => {
@@ -297,7 +297,7 @@ test("an old version can be read and copied while it is archived", async () => {
 test("a version in the archive is either locked or discarded, if both are tried at once", async () => {
   const { client, cluster, until } = await versioned();
   const wrong: unknown[] = [];
-  for (let delay = 0; delay < 16; delay += 1) {
+  for (let delay = 0; delay < 16; delay += LONG ? 1 : 3) {
     const path = `/b/${delay}`;
     for (let version = 1; version <= 15; version += 1) await until(client.put(path, contentOf(version)));
     const [made] = await until(client.versions(path, { below: 4, limit: 1 }));
@@ -314,7 +314,7 @@ test("a version in the archive is either locked or discarded, if both are tried 
 test("an amendment of an archived version is not lost if the version comes back at that moment", async () => {
   const { client, cluster, until } = await versioned();
   const wrong: unknown[] = [];
-  for (let delay = 0; delay < 16; delay += 1) {
+  for (let delay = 0; delay < 16; delay += LONG ? 1 : 3) {
     const path = `/b/${delay}`;
     for (let version = 1; version <= 15; version += 1) await until(client.put(path, contentOf(version)));
     const versions = await until(client.versions(path));

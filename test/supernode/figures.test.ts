@@ -40,7 +40,7 @@ test("the estimate of a code counts old versions, and neither small files nor a 
   expect(plan).toMatchObject({ chunkBytes: 2 * LARGE_BYTES, diskBytes: 6 * LARGE_BYTES });
 });
 
-test("on the way back from a code, the copies of DataNodes that have finished are counted", async () => {
+test.if(LONG)("on the way back from a code, the copies of DataNodes that have finished are counted", async () => {
   const { cluster, client, status } = await clusterOf(3, 1);
   await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
   cluster.runtime.advance(12_000);
@@ -77,7 +77,7 @@ test("status and doctor say that copies are missing until those of a dead DataNo
   expect(diagnose(await cluster.until(client.examine(0))).map(({ kind }) => kind)).toContain("copies-to-come");
 });
 
-test("the time before a drain does not slow down the rate from which its end is estimated", async () => {
+test.if(LONG)("the time before a drain does not slow down the rate from which its end is estimated", async () => {
   const { cluster, leave } = await clusterOf(4, 0, 2);
   cluster.runtime.advance(15_000);
   await leave(4, LeaveStep.DRAIN);
@@ -108,7 +108,7 @@ test("status counts the files and bytes of a migration of small files, and estim
   expect(formatRebalance(halfway)[1]).toMatch(/^ {2}\d\d % complete, \d+ files left, about .* to go$/);
 });
 
-test("a slow migration of a few chunks begins without a burst, and its end is estimated", async () => {
+test.if(LONG)("a slow migration of a few chunks begins without a burst, and its end is estimated", async () => {
   // The estimate assumes that chunks spread evenly. The default seed happens to put all of them into the first moves.
   const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 2, changingMax: 16 }, 2);
   const { clock, timers } = cluster.runtime;
@@ -193,22 +193,25 @@ test("the plan of a lower N counts the reading of all data, and that of a larger
 
 const quorum = (w: number, r: number, dryRun = false) => ({ n: 3, w, r, name: "custom", dryRun });
 
-test("a quorum change that replaces a stalled one counts each partition once, and does not inherit its speed", async () => {
-  const { cluster, client, status } = await clusterOf(3, 0, 8);
-  const fresh = await cluster.until(client.setQuorum(quorum(1, 3, true)));
-  await cluster.until(client.setQuorum(quorum(3, 1)));
-  cluster.runtime.advanceUntil(() => cluster.map.partitions.some(({ sets }) => sets[0].w === 3), 10_000);
-  cluster.crash(3);
-  cluster.runtime.advance(20_000);
-  expect((await cluster.until(client.setQuorum(quorum(1, 3)))).aboutMs).toBe(fresh.aboutMs);
-  cluster.restart(3);
-  const totals = new Set<number>();
-  for (let { rebalance } = await status(); rebalance !== null; { rebalance } = await status()) {
-    totals.add(rebalance.moving + rebalance.waiting + rebalance.moved);
-    cluster.runtime.advance(200);
-  }
-  expect([...totals]).toEqual([64]);
-});
+test.if(LONG)(
+  "a quorum change that replaces a stalled one counts each partition once, and does not inherit its speed",
+  async () => {
+    const { cluster, client, status } = await clusterOf(3, 0, 8);
+    const fresh = await cluster.until(client.setQuorum(quorum(1, 3, true)));
+    await cluster.until(client.setQuorum(quorum(3, 1)));
+    cluster.runtime.advanceUntil(() => cluster.map.partitions.some(({ sets }) => sets[0].w === 3), 10_000);
+    cluster.crash(3);
+    cluster.runtime.advance(20_000);
+    expect((await cluster.until(client.setQuorum(quorum(1, 3)))).aboutMs).toBe(fresh.aboutMs);
+    cluster.restart(3);
+    const totals = new Set<number>();
+    for (let { rebalance } = await status(); rebalance !== null; { rebalance } = await status()) {
+      totals.add(rebalance.moving + rebalance.waiting + rebalance.moved);
+      cluster.runtime.advance(200);
+    }
+    expect([...totals]).toEqual([64]);
+  },
+);
 
 test("the plan of a quorum change includes the partitions that are changing already", async () => {
   const { cluster, client } = await clusterOf(3, 0);

@@ -80,7 +80,7 @@ test.if(LONG)("a dead disk fills its sibling only to 90 %, and a new disk ends t
   expect([held(6) + held(7), (await status()).rebalance, await waits()]).toEqual([1024, null, []]);
 });
 
-test("the copies that wait for a sibling do not go to other machines when the sibling stops, too", async () => {
+test.if(LONG)("the copies that wait for a sibling do not go to other machines when the sibling stops, too", async () => {
   const { fail, held } = await machines(3, 0.7);
   fail(5);
   fail(6);
@@ -101,24 +101,24 @@ test("a move whose DataNode has run out of space goes to a disk that was added m
 
 const draining = (map, ...nodes: number[]) => nodes.reduce((next, node) => withStanding(next, node, Standing.DRAINING), map);
 
-test.each([
-  [0.6, true],
-  [0.7, false],
-])("with four machines at %p of their space, the check for room predicts whether one can leave", async (share, fits) => {
-  const { cluster, held, leave, settle, status } = await machines(4, share);
-  const warnings: string[] = [];
-  const output = { warning: (text: string) => void warnings.push(text) };
-  const check = (onlyWarn = false) =>
-    checkRoom({ status, map: cluster.superNode.map }, output, (map) => draining(map, 7, 8), { onlyWarn }).catch(
-      ({ code }) => code,
-    );
-  expect([await check(), await check(true)]).toEqual([fits ? undefined : "STORAGE_FULL", undefined]);
-  for (const node of [7, 8]) await leave(node, LeaveStep.DRAIN);
-  settle();
-  expect(held(7) + held(8) === 0).toBe(fits);
-  expect(await check()).toBeUndefined(); // repeating the command only waits for the drain
-  expect(warnings).toHaveLength(fits ? 0 : 2);
-});
+test.each([...(LONG ? [[0.6, true]] : []), [0.7, false]])(
+  "with four machines at %p of their space, the check for room predicts whether one can leave",
+  async (share, fits) => {
+    const { cluster, held, leave, settle, status } = await machines(4, share);
+    const warnings: string[] = [];
+    const output = { warning: (text: string) => void warnings.push(text) };
+    const check = (onlyWarn = false) =>
+      checkRoom({ status, map: cluster.superNode.map }, output, (map) => draining(map, 7, 8), { onlyWarn }).catch(
+        ({ code }) => code,
+      );
+    expect([await check(), await check(true)]).toEqual([fits ? undefined : "STORAGE_FULL", undefined]);
+    for (const node of [7, 8]) await leave(node, LeaveStep.DRAIN);
+    settle();
+    expect(held(7) + held(8) === 0).toBe(fits);
+    expect(await check()).toBeUndefined(); // repeating the command only waits for the drain
+    expect(warnings).toHaveLength(fits ? 0 : 2);
+  },
+);
 
 test("the check for room warns of automatic purging only where that is on", async () => {
   const { cluster, status } = await machines(4, 0.7);

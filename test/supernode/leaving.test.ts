@@ -10,7 +10,9 @@ import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LONG } from "../support/long.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
-const MOVED_MS = 300_000;
+const MOVED_MS = LONG ? 300_000 : 30_000;
+const REPLACED_MS = LONG ? REPLACE_AFTER_MS : 30_000;
+const SETTINGS = LONG ? {} : { replaceAfterMs: REPLACED_MS };
 
 function leave(cluster: ScriptedCluster, node: number, step: LeaveStep, dryRun = false) {
   return cluster.until(cluster.superNode.leave({ node, step, dryRun, acceptLoss: false }));
@@ -26,9 +28,10 @@ function held(cluster: ScriptedCluster, number: number): number {
 }
 
 /** Four nodes that have their shares. */
-async function four(quorum?: string): Promise<ScriptedCluster> {
-  const cluster = await ScriptedCluster.of(4, quorum);
-  cluster.runtime.advance(MOVED_MS);
+async function four(quorum?: string, settings = {}): Promise<ScriptedCluster> {
+  // If the SuperNode expects all four, no partitions have to move to the last one.
+  const cluster = await ScriptedCluster.of(4, quorum, LONG ? settings : { ...settings, expect: 4 });
+  cluster.runtime.advance(LONG ? MOVED_MS : 2_000);
   expect(held(cluster, 4)).toBeGreaterThan(600);
   return cluster;
 }
@@ -135,10 +138,10 @@ describe("a dead node", () => {
 
 describe("a node that is down for long", () => {
   test("is replaced, and gets its share again when it returns", async () => {
-    const cluster = await four();
+    const cluster = await four(undefined, SETTINGS);
     const before = held(cluster, 4);
     cluster.node(4).reach = "silent";
-    cluster.runtime.advance(REPLACE_AFTER_MS - 5_000);
+    cluster.runtime.advance(REPLACED_MS - 5_000);
     expect(standing(cluster, 4)).toBe(Standing.MEMBER);
     cluster.runtime.advance(10_000 + MOVED_MS);
     expect([standing(cluster, 4), held(cluster, 4)]).toEqual([Standing.REPLACED, 0]);
@@ -148,9 +151,9 @@ describe("a node that is down for long", () => {
   });
 
   test("is not replaced if fewer than n others are up", async () => {
-    const cluster = await ScriptedCluster.of(3);
+    const cluster = await ScriptedCluster.of(3, undefined, SETTINGS);
     cluster.node(3).reach = "silent";
-    cluster.runtime.advance(REPLACE_AFTER_MS + MOVED_MS);
+    cluster.runtime.advance(REPLACED_MS + MOVED_MS);
     expect([standing(cluster, 3), held(cluster, 3)]).toEqual([Standing.MEMBER, 1024]);
   });
 });
@@ -225,6 +228,6 @@ test("a DataNode gets no share before its first heartbeat, because it may not kn
   }
   expect(held(cluster, 4)).toBe(0);
   await cluster.join(node);
-  cluster.runtime.advance(30_000);
+  cluster.runtime.advanceUntil(() => held(cluster, 4) > 0, 30_000);
   expect(held(cluster, 4)).toBeGreaterThan(0);
 });

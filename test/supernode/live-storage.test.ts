@@ -6,6 +6,7 @@ import { LOW_SPACE_BYTES } from "../../src/core/limits.ts";
 import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { NodeMetrics } from "../../src/datanode/node-metrics.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../support/long.ts";
 
 beforeAll(() => warmUpChecksums(8));
 
@@ -37,27 +38,27 @@ test("a code leaves what gateways count for quotas as it is: N times the size of
 });
 
 describe("a DataNode with shards", () => {
-  test.each([
-    ["with the code", false],
-    ["after the cluster went back to copies", true],
-  ])("is removed only when it has reported none, %s", async (_, toCopies) => {
-    const { cluster, client } = await codedCluster(7);
-    expect(cluster.member(7).store.shardUsage().shards).toBeGreaterThan(0);
-    await cluster.until(client.leave(leaving(7, LeaveStep.DRAIN)));
-    if (toCopies) await cluster.until(client.setStorage({ k: 0, m: 0 }));
-    cluster.crash(7);
-    cluster.runtime.advance(25_000);
-    expect((await statusOf(cluster)).nodes[6]).toMatchObject({ partitions: 0, mayHoldShards: !toCopies });
-    if (!toCopies)
-      await expect(cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)))).rejects.toThrow(
-        /may still hold shards.* wiped or lost, run: qdfs remove --dead dn-7$/,
-      );
-    cluster.restart(7);
-    cluster.runtime.advance(12_000);
-    expect(cluster.member(7).store.shardUsage().shards).toBe(0);
-    await cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)));
-    expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
-  });
+  test.each([["with the code", false], ...(LONG ? [["after the cluster went back to copies", true]] : [])])(
+    "is removed only when it has reported none, %s",
+    async (_, toCopies) => {
+      const { cluster, client } = await codedCluster(7);
+      expect(cluster.member(7).store.shardUsage().shards).toBeGreaterThan(0);
+      await cluster.until(client.leave(leaving(7, LeaveStep.DRAIN)));
+      if (toCopies) await cluster.until(client.setStorage({ k: 0, m: 0 }));
+      cluster.crash(7);
+      cluster.runtime.advance(25_000);
+      expect((await statusOf(cluster)).nodes[6]).toMatchObject({ partitions: 0, mayHoldShards: !toCopies });
+      if (!toCopies)
+        await expect(cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)))).rejects.toThrow(
+          /may still hold shards.* wiped or lost, run: qdfs remove --dead dn-7$/,
+        );
+      cluster.restart(7);
+      cluster.runtime.advance(12_000);
+      expect(cluster.member(7).store.shardUsage().shards).toBe(0);
+      await cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)));
+      expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+    },
+  );
 
   test.each(["leave", "vacate"])("needs no consent to %s while the other DataNodes are still starting", async (call) => {
     const { cluster, client } = await codedCluster(6);

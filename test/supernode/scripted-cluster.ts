@@ -193,8 +193,8 @@ export class ScriptedCluster implements SessionDialer {
   }
 
   /** A cluster whose partitions are assigned to its nodes. The nodes send heartbeats by themselves. */
-  static async of(count: number, quorum?: string): Promise<ScriptedCluster> {
-    const cluster = new ScriptedCluster(quorum);
+  static async of(count: number, quorum?: string, settings?: Settings): Promise<ScriptedCluster> {
+    const cluster = new ScriptedCluster(quorum, settings);
     for (let i = 0; i < count; i++) await cluster.join(cluster.addNode());
     cluster.runtime.advance(50);
     return cluster;

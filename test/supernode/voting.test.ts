@@ -149,7 +149,7 @@ describe("joining", () => {
 describe("taking over", () => {
   test.each(["kill", "freeze"] as const)("after a %s of the leader, a command is answered within 3 s", async (how) => {
     const cluster = await MembersCluster.of(3);
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < (LONG ? 10 : 2); round++) {
       const old = cluster.leader();
       const other = cluster.members.find((member) => member !== old);
       await cluster.until(cluster.mark(other, 100 + round));

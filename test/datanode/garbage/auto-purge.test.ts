@@ -1,5 +1,5 @@
 /** Automatic purging (P60): what gives way on a low disk, and in which order. The recipe `low-disks` checks the exemptions. */
-import { afterEach, beforeAll, expect, test } from "bun:test";
+import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { retentionOf, retentionOfNewServer } from "../../../src/cli/flags/retention-flags.ts";
 import type { Client } from "../../../src/client/client.ts";
@@ -9,6 +9,7 @@ import { bucketName } from "../../../src/core/base/register-name.ts";
 import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { partsOfId } from "../../../src/core/wire/extents.ts";
+import * as chunkRelease from "../../../src/datanode/garbage/chunk-release.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -172,7 +173,7 @@ test("shards give way on a disk that is not their chunk's replica, but not while
   await start({ n: 3, w: 2, r: 2, nodes: 6 });
   await cluster.until(cluster.superNode.setStorage({ k: 4, m: 2, dropCopiesAfterMs: 0, acceptRisk: true }));
   await putAndDelete(NAMES);
-  cluster.runtime.advance(2 * GRACE_MS);
+  cluster.runtime.advance(GRACE_MS);
   const { store, files } = cluster.disk(1);
   expect([store.copyBytes(), store.shardUsage().shards]).toEqual([0, NAMES.length]);
   const heldUp = cluster.disk(2).store.chunksAfter("", 100).length;
@@ -183,7 +184,7 @@ test("shards give way on a disk that is not their chunk's replica, but not while
   cluster.runtime.advance(5_000);
   expect([store.shardUsage().shards, (await purgedOf(NAMES)).length]).toEqual([heldUp, NAMES.length - heldUp]);
   cluster.restart(2);
-  cluster.runtime.advance(2 * GRACE_MS);
+  cluster.runtime.advanceUntil(() => store.shardUsage().shards === 0, 2 * GRACE_MS);
   expect(store.shardUsage().shards).toBe(0);
 });
 
@@ -200,9 +201,19 @@ test("the parts of an unfinished multipart upload stay, and give way once its ob
   expect(cluster.disk(1).files.names()).toEqual([]);
 });
 
+/** Stands for one MiB of a large file. */
+const UNIT_BYTES = LONG ? MIB : CHUNK.length;
+
+/** Gives a download as much time for each unit as it normally gets for one MiB. Returns the spy. */
+function scaleDownloadGrace() {
+  const { downloadGraceMs } = chunkRelease;
+  return spyOn(chunkRelease, "downloadGraceMs").mockImplementation((bytes) => downloadGraceMs((bytes * MIB) / UNIT_BYTES));
+}
+
 test("the trash is not emptied just because purged files stay long for their downloads", async () => {
-  await start({ chunkSizeBytes: 4 * MIB });
-  await putAndDelete(NAMES, new Uint8Array(30 * MIB).fill(7));
+  using _grace = scaleDownloadGrace();
+  await start({ chunkSizeBytes: 4 * UNIT_BYTES });
+  await putAndDelete(NAMES, new Uint8Array(30 * UNIT_BYTES).fill(7));
   cluster.runtime.advance(2 * GRACE_MS);
   for (const path of NAMES) await cluster.until(client.get(path, { version: 1 }));
   fill();
@@ -214,8 +225,9 @@ test("the trash is not emptied just because purged files stay long for their dow
 test.each(["unread", "read", "read before a restart"])(
   "a large deleted file stays long only if it may be read: %s",
   async (kind) => {
-    await start({ chunkSizeBytes: 4 * MIB });
-    await put("/b/backup", Buffer.alloc(40 * MIB, 7));
+    using _grace = scaleDownloadGrace();
+    await start({ chunkSizeBytes: 4 * UNIT_BYTES });
+    await put("/b/backup", Buffer.alloc(40 * UNIT_BYTES, 7));
     if (kind !== "unread") await cluster.until(client.get("/b/backup"));
     if (kind === "read before a restart") {
       cluster.crash(1);
@@ -387,7 +399,7 @@ function makeLow(): void {
   cluster.disk(1).files.bytesMax += 8 * CHUNK.length;
 }
 
-test.each(LONG ? [0, 6, 90] : [6])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
+test.if(LONG).each([0, 6, 90])("after an outage of %d s, only the oldest files have given way", async (seconds) => {
   await start({ n: 3, w: 2, r: 2 });
   await putAndDelete(MANY);
   makeLow();

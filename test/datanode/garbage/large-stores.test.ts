@@ -13,6 +13,7 @@ import { TOMBSTONE_MEMORY } from "../../../src/datanode/garbage/tombstone-collec
 import { Peers } from "../../../src/datanode/membership/peers.ts";
 import { writes } from "../../adapters/conformance/node-writes.ts";
 import { ANYONE } from "../../client/fakes.ts";
+import { LONG } from "../../support/long.ts";
 import { collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 
 const DAY_MS = 24 * HOUR_MS;
@@ -95,19 +96,22 @@ test.each([
   expect((await status()).garbage).toMatchObject({ orphanChunks: 3, orphanBytes: 15 });
 });
 
-test.each(["discarded", "replaced"])("a %s version of many parts is freed with one settle and a few commits", async (how) => {
-  const { cluster, client, until, put, putParts, store, rowCount, collectAfter } = await start();
-  const version = await putParts("/f", 300);
-  await putParts("/kept", 3);
-  await until(how === "discarded" ? client.removeVersion("/f", version) : put("/f"));
-  using settle = spyOn(Coordinator.prototype, "settledHead");
-  using commit = spyOn(store, "commit");
-  if (how === "discarded") cluster.runtime.advance(11_000);
-  else for (const spanMs of [0, HOUR_MS]) await collectAfter(spanMs);
-  expect(rowCount()).toBe(3);
-  expect(settle.mock.calls.filter(([path]) => path === "/f")).toHaveLength(1);
-  expect(commit.mock.calls.filter(([{ droppedChunks }]) => droppedChunks.length > 0)).toHaveLength(2);
-});
+test.each(LONG ? ["discarded", "replaced"] : ["discarded"])(
+  "a %s version of many parts is freed with one settle and a few commits",
+  async (how) => {
+    const { cluster, client, until, put, putParts, store, rowCount, collectAfter } = await start();
+    const version = await putParts("/f", 300);
+    await putParts("/kept", 3);
+    await until(how === "discarded" ? client.removeVersion("/f", version) : put("/f"));
+    using settle = spyOn(Coordinator.prototype, "settledHead");
+    using commit = spyOn(store, "commit");
+    if (how === "discarded") cluster.runtime.advance(11_000);
+    else for (const spanMs of [0, HOUR_MS]) await collectAfter(spanMs);
+    expect(rowCount()).toBe(3);
+    expect(settle.mock.calls.filter(([path]) => path === "/f")).toHaveLength(1);
+    expect(commit.mock.calls.filter(([{ droppedChunks }]) => droppedChunks.length > 0)).toHaveLength(2);
+  },
+);
 
 test("overwritten files wait on disk, are all counted, and are freed in shared commits without a scan", async () => {
   using _memory = override(ORPHAN_MEMORY, { writtenBytes: 1_000 });

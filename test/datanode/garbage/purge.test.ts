@@ -31,9 +31,9 @@ const HELD = { headers: () => ({ [LOCK.HOLD]: "ON" }) };
 /** Two chunks, different for each seed. */
 const large = (seed: number) => new Uint8Array(2 * CHUNK_BYTES).fill(seed);
 
-async function start(nodes = 3) {
+async function start(nodes = 3, quorum = { n: 3, w: 2, r: 2 }) {
   await warmUpChecksums(64);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes });
+  const cluster = new MemoryCluster({ ...quorum, nodes });
   const client = await cluster.client();
   const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
   return {
@@ -58,6 +58,9 @@ async function start(nodes = 3) {
       }).length,
   };
 }
+
+/** For tests that wait for minutes, and do not depend on the number of replicas. */
+const startSmall = () => (LONG ? start() : start(1, { n: 1, w: 1, r: 1 }));
 
 /** Content that stalls after its first chunks, until `resume` is called. */
 function stalling() {
@@ -230,7 +233,7 @@ test("a purge works on full disks, also for files whose current version is small
 });
 
 test("a put that is under way survives a purge, unless uploads are purged", async () => {
-  const { cluster, client, until, bytes, chunks } = await start();
+  const { cluster, client, until, bytes, chunks } = await startSmall();
   const begin = (path: string, options: object) => {
     const { content, resume } = stalling();
     const ended = codeFrom(client.put(path, content, options));
@@ -242,7 +245,8 @@ test("a put that is under way survives a purge, unless uploads are purged", asyn
     ["/resumable", { resumeKey: "key" }],
   ] as const) {
     const finish = begin(path, options);
-    expect(await until(client.purge("/", ALL))).toMatchObject({ unfinishedBytes: 6 * CHUNK_BYTES, freedBytes: 0 });
+    const unfinishedBytes = 2 * cluster.map.policy.n * CHUNK_BYTES;
+    expect(await until(client.purge("/", ALL))).toMatchObject({ unfinishedBytes, freedBytes: 0 });
     expect(await until(client.purge("/", { uploads: true, olderMs: HOUR_MS }))).toMatchObject({ freedBytes: 0 });
     await finish();
     expect(await bytes(path)).toHaveLength(4 * CHUNK_BYTES);
@@ -354,7 +358,7 @@ test("DataNodes find out by themselves that a bucket has no trash, and purge wha
 });
 
 test("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
-  const { cluster, client, until, put, set, versions } = await start();
+  const { cluster, client, until, put, set, versions } = await startSmall();
   const rule = { id: "rule", arn: "arn:minio:sqs::index:webhook", events: [], prefix: "", suffix: "", since: "" };
   const added = { versioned: [{ fromMs: 0 }], objectLock: {}, notifications: [rule] };
   for (const [name, value] of Object.entries(added)) {

@@ -54,24 +54,27 @@ async function purgingCluster(shape = {}) {
   };
 }
 
-test("after a restart, purging reads only the heads of the trash, and does not wait for the search for dropped chunks", async () => {
-  const { cluster, until, set, store, trash, run, skip, fill, purgedOf } = await purgingCluster();
-  const deleted = namesIn("/b", 12);
-  await until(set("/versioned", VERSIONED));
-  await trash(namesIn("/versioned", 4));
-  await store(namesIn("/live", 4));
-  await trash(deleted.slice(0, 2));
-  await run("trash-index");
-  await trash(deleted.slice(2));
-  cluster.crash(1);
-  cluster.restart(1);
-  skip(MINUTE_MS);
-  using _ = spyOn(DroppedChunks.prototype, "scan").mockReturnValue(new Promise(() => {}));
-  using examined = spyOn(FileCandidates.prototype, "chunked");
-  fill();
-  expect(await purgedOf(deleted)).toEqual(deleted.slice(0, 7));
-  expect(examined.mock.calls.flat()).toEqual(deleted);
-});
+test.if(LONG)(
+  "after a restart, purging reads only the heads of the trash, and does not wait for the search for dropped chunks",
+  async () => {
+    const { cluster, until, set, store, trash, run, skip, fill, purgedOf } = await purgingCluster();
+    const deleted = namesIn("/b", 12);
+    await until(set("/versioned", VERSIONED));
+    await trash(namesIn("/versioned", 4));
+    await store(namesIn("/live", 4));
+    await trash(deleted.slice(0, 2));
+    await run("trash-index");
+    await trash(deleted.slice(2));
+    cluster.crash(1);
+    cluster.restart(1);
+    skip(MINUTE_MS);
+    using _ = spyOn(DroppedChunks.prototype, "scan").mockReturnValue(new Promise(() => {}));
+    using examined = spyOn(FileCandidates.prototype, "chunked");
+    fill();
+    expect(await purgedOf(deleted)).toEqual(deleted.slice(0, 7));
+    expect(examined.mock.calls.flat()).toEqual(deleted);
+  },
+);
 
 /** Lets a scan end after this many candidates. */
 function scansOf(count: number): Disposable {

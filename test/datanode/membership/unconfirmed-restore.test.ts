@@ -1,12 +1,16 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { bucketName } from "../../../src/core/base/register-name.ts";
+import * as rounds from "../../../src/datanode/garbage/scheduling.ts";
 import { markRestored } from "../../../src/datanode/unconfirmed-restore.ts";
+import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
-const ROUND_MS = 11 * 60_000;
+const ROUND_MS = LONG ? 11 * 60_000 : 30_000;
 
 test("after an automatic restore, nothing expires until it is confirmed", async () => {
+  using interval = spyOn(rounds, "roundIntervalMs");
+  if (!LONG) interval.mockReturnValue(ROUND_MS / 2);
   const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
   const client = await cluster.client();
   const lifecycle = [{ id: "all", prefix: "", tags: {}, expireFromMs: 1 }];

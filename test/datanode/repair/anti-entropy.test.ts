@@ -265,7 +265,7 @@ describe("comparing with a peer", () => {
 
   test("resumes where the peer broke off", async () => {
     const bench = new Bench();
-    for (let i = 0; i < 3 * COMPARE_PAGE; i += 1) await bench.put(`/${i}`, "none");
+    for (let i = 0; i < (LONG ? 3 * COMPARE_PAGE : COMPARE_PAGE + 10); i += 1) await bench.put(`/${i}`, "none");
     bench.answers = () => {
       if (bench.asked.length === 2) throw new QdfsError("NODE_SILENT", "gone");
     };

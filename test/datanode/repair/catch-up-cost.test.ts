@@ -128,7 +128,7 @@ async function fill(): Promise<void> {
   }
 }
 
-beforeAll(fill);
+if (LONG || FLAG !== undefined) beforeAll(fill);
 
 const runtime = realRuntime("warn");
 const network = new MemoryNetwork(
@@ -221,53 +221,59 @@ test.if(LONG)("a returning node copies data in proportion to what was written, n
   await Promise.all([...nodes, back].map((node) => node.stop()));
 });
 
-test("comparing everything costs a few bytes per thousand files, and a few kilobytes per difference", async () => {
-  // One of the two loses some files.
-  const stores = [SqliteNodeStore.open(databaseOf(1), diskOf(1)), SqliteNodeStore.open(databaseOf(AWAY), diskOf(AWAY))] as const;
-  const [theirs, ours] = stores;
-  const lost = [0.1, 0.5, 0.9].map((share) => pathOf(Math.floor(share * FILES)));
-  await ours.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], dropped: lost });
-  const fake = new FakeRuntime();
-  const replica = { readBetweenCommits: async <T>(read: () => T) => read() };
-  const part = { runtime: fake, replica };
-  const peer = new RangeDigests({ isDoomed: () => false, ...part, store: theirs, maps: { map: MAP, self: 1 } });
-  const maps = { map: MAP, self: AWAY };
-  const found: string[] = [];
-  let sentBytes = 0;
-  const call = async (_: number, configuration: number, body: RequestBody) => {
-    if (!body.compare) throw new Error("asked for something else");
-    const answer = { id: 1, compared: await peer.answer(body.compare) };
-    sentBytes += batchCodec.encode({ counter: 1, requests: [{ id: 1, configuration, ...body }] }).length;
-    sentBytes += batchCodec.encode({ counter: 1, answers: [answer] }).length;
-    return answer;
-  };
-  const entropy = new AntiEntropy({
-    missedChunks: { take: () => false },
-    runtime: fake,
-    store: ours,
-    maps,
-    peers: { call },
-    alarms: new Alarms(fake.log),
-    workers: new Workers({ runtime: fake, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
-    ranges: new RangeDigests({ isDoomed: () => false, ...part, store: ours, maps }),
-    repair: {
-      file: async ({ path }) => {
-        found.push(path);
-        return { kind: "lost", what: path, sizeBytes: 0 };
+test.if(LONG || FLAG !== undefined)(
+  "comparing everything costs a few bytes per thousand files, and a few kilobytes per difference",
+  async () => {
+    // One of the two loses some files.
+    const stores = [
+      SqliteNodeStore.open(databaseOf(1), diskOf(1)),
+      SqliteNodeStore.open(databaseOf(AWAY), diskOf(AWAY)),
+    ] as const;
+    const [theirs, ours] = stores;
+    const lost = [0.1, 0.5, 0.9].map((share) => pathOf(Math.floor(share * FILES)));
+    await ours.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], dropped: lost });
+    const fake = new FakeRuntime();
+    const replica = { readBetweenCommits: async <T>(read: () => T) => read() };
+    const part = { runtime: fake, replica };
+    const peer = new RangeDigests({ isDoomed: () => false, ...part, store: theirs, maps: { map: MAP, self: 1 } });
+    const maps = { map: MAP, self: AWAY };
+    const found: string[] = [];
+    let sentBytes = 0;
+    const call = async (_: number, configuration: number, body: RequestBody) => {
+      if (!body.compare) throw new Error("asked for something else");
+      const answer = { id: 1, compared: await peer.answer(body.compare) };
+      sentBytes += batchCodec.encode({ counter: 1, requests: [{ id: 1, configuration, ...body }] }).length;
+      sentBytes += batchCodec.encode({ counter: 1, answers: [answer] }).length;
+      return answer;
+    };
+    const entropy = new AntiEntropy({
+      missedChunks: { take: () => false },
+      runtime: fake,
+      store: ours,
+      maps,
+      peers: { call },
+      alarms: new Alarms(fake.log),
+      workers: new Workers({ runtime: fake, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
+      ranges: new RangeDigests({ isDoomed: () => false, ...part, store: ours, maps }),
+      repair: {
+        file: async ({ path }) => {
+          found.push(path);
+          return { kind: "lost", what: path, sizeBytes: 0 };
+        },
+        chunk: async () => ({ kind: "none", what: "", sizeBytes: 0 }),
       },
-      chunk: async () => ({ kind: "none", what: "", sizeBytes: 0 }),
-    },
-  });
-  const before = process.cpuUsage();
-  await fake.until(entropy.with(1), 1e9);
-  const { user, system } = process.cpuUsage(before);
-  say({
-    compared: FILES,
-    differences: lost.length,
-    sentBytes,
-    cpuUsPerFileOfBoth: Math.round((100 * (user + system)) / FILES) / 100,
-  });
-  expect(found.sort()).toEqual(lost.sort());
-  expect(sentBytes).toBeLessThan(FILES / 10 + lost.length * 16_000);
-  for (const store of stores) store.close();
-});
+    });
+    const before = process.cpuUsage();
+    await fake.until(entropy.with(1), 1e9);
+    const { user, system } = process.cpuUsage(before);
+    say({
+      compared: FILES,
+      differences: lost.length,
+      sentBytes,
+      cpuUsPerFileOfBoth: Math.round((100 * (user + system)) / FILES) / 100,
+    });
+    expect(found.sort()).toEqual(lost.sort());
+    expect(sentBytes).toBeLessThan(FILES / 10 + lost.length * 16_000);
+    for (const store of stores) store.close();
+  },
+);

@@ -4,6 +4,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { writes } from "../../adapters/conformance/node-writes.ts";
+import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -40,7 +41,7 @@ async function made(): Promise<{ cluster: MemoryCluster; client: Client }> {
 
 describe.each(Object.entries(KINDS))("a stored head that is %s", (_, head) => {
   test("on one replica hides the file from nobody, and the file can be written", async () => {
-    for (const number of [1, 2, 3]) {
+    for (const number of LONG || head === KINDS.garbage ? [1, 2, 3] : [1]) {
       const { cluster, client } = await made();
       await damage(cluster, [number], head);
       for (const consistency of ["strong", "eventual"] as const) {

@@ -74,7 +74,7 @@ describe("a replica that lost", () => {
     expect(store.rows.contents("/a")).toHaveLength(3);
   });
 
-  test("everything about a deleted file gets the tombstone again, and nothing older", async () => {
+  test.if(LONG)("everything about a deleted file gets the tombstone again, and nothing older", async () => {
     const cluster = new MemoryCluster();
     const client = await cluster.client();
     await cluster.until(client.put("/a", bytes("first")));
@@ -155,7 +155,7 @@ describe("while the steady comparison is busy with other files", () => {
   }
 
   test.each([
-    ["was cut off", 4, ["client", "dn-1:1", "dn-3:1", "dn-4:1"]],
+    ...(LONG ? [["was cut off", 4, ["client", "dn-1:1", "dn-3:1", "dn-4:1"]]] : []),
     ["was left out by the writer", 3, ["client"]],
   ])("a DataNode that %s gets the chunks that it has missed", async (_, nodes, others) => {
     await warmUpChecksums(8);
@@ -173,7 +173,7 @@ describe("while the steady comparison is busy with other files", () => {
     expect(cluster.fatal).toEqual([]);
   });
 
-  test("the first comparison after a restart continues with a peer that was down", async () => {
+  test.if(LONG)("the first comparison after a restart continues with a peer that was down", async () => {
     // Two replicas lose the value. With R = 2, its repair would depend on which replicas answer first.
     const cluster = new MemoryCluster({ n: 3, w: 2, r: 3 });
     const client = await cluster.client();

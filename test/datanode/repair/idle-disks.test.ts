@@ -184,7 +184,7 @@ test("a bucket whose settings were late in the daily maintenance, as when a disk
 
 test("new settings of a bucket also wake the DataNodes that do not store them", async () => {
   await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 });
+  const cluster = new MemoryCluster(LONG ? { n: 3, w: 2, r: 2, nodes: 4 } : { n: 1, w: 1, r: 1, nodes: 2 });
   const client = await cluster.client();
   cluster.runtime.advance(10_000);
   using observing = spyOn(DailyMaintenance.prototype, "observe");
@@ -193,5 +193,5 @@ test("new settings of a bucket also wake the DataNodes that do not store them", 
   cluster.runtime.advance(2 * MINUTE_MS + 5_000);
   const { calls, contexts } = observing.mock;
   const byNode = [...Map.groupBy(calls.flat(), (_, at) => contexts[at]).values()];
-  expect(byNode.map((usages) => usages[0] !== usages.at(-1))).toEqual([true, true, true, true]);
+  expect(byNode.filter((usages) => usages[0] !== usages.at(-1))).toHaveLength(cluster.members.length);
 });

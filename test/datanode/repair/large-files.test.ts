@@ -5,6 +5,7 @@ import { headCodec } from "../../../src/core/wire/codec.ts";
 import { reportMissingContent } from "../../../src/datanode/chunks/missing-content.ts";
 import { COMMIT_BYTES, CommitQueue } from "../../../src/datanode/replica/commit-queue.ts";
 import { writes } from "../../adapters/conformance/node-writes.ts";
+import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -39,7 +40,7 @@ test("anti-entropy fetches a large file's chunks together, also if one of them i
   expect(cluster.fatal).toEqual([]);
 });
 
-test("the lost chunks of a large file are examined together, and each raises its alarm", async () => {
+test.if(LONG)("the lost chunks of a large file are examined together, and each raises its alarm", async () => {
   const { cluster, lose } = await withLargeFile("scrub");
   for (const number of [1, 2, 3]) await lose(number);
   using decode = spyOn(headCodec, "decode");

@@ -10,6 +10,7 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import { someBytes } from "../../client/fakes.ts";
+import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { type Member, MemoryCluster } from "../memory-cluster.ts";
 
@@ -45,18 +46,21 @@ function failReads({ files }: Member): void {
   spyOn(files, "read").mockImplementation(() => Promise.reject(new QdfsError("CHUNKS_MISSING", "EIO: i/o error")));
 }
 
-test.each(["one copy", "shards"])("with %s, read errors are reported with their cause, and pass by themselves", async (kind) => {
-  const { cluster, client, scrub, expectRecovery } = await start(kind);
-  cluster.members.forEach(failReads);
-  await scrub();
-  expect(await cluster.until(codeFrom(client.read("/f")))).toBe("QUORUM_UNAVAILABLE");
-  const findings = diagnose(await cluster.until(client.examine(10)));
-  expect(findings.find(({ kind }) => kind === "read-error")?.examples[0]).toContain("EIO");
-  expect(findings.flatMap(({ fix }) => fix).join()).not.toContain("--discard");
-  expect(cluster.members.flatMap(({ files }) => files.quarantined())).toEqual([]);
-  mock.restore();
-  await expectRecovery();
-});
+test.each(LONG ? ["one copy", "shards"] : ["one copy"])(
+  "with %s, read errors are reported with their cause, and pass by themselves",
+  async (kind) => {
+    const { cluster, client, scrub, expectRecovery } = await start(kind);
+    cluster.members.forEach(failReads);
+    await scrub();
+    expect(await cluster.until(codeFrom(client.read("/f")))).toBe("QUORUM_UNAVAILABLE");
+    const findings = diagnose(await cluster.until(client.examine(10)));
+    expect(findings.find(({ kind }) => kind === "read-error")?.examples[0]).toContain("EIO");
+    expect(findings.flatMap(({ fix }) => fix).join()).not.toContain("--discard");
+    expect(cluster.members.flatMap(({ files }) => files.quarantined())).toEqual([]);
+    mock.restore();
+    await expectRecovery();
+  },
+);
 
 test.each(["three copies", "shards"])("with %s, the others replace a file that cannot be read", async (kind) => {
   const { cluster, scrub, expectRecovery } = await start(kind);

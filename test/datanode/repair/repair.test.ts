@@ -14,6 +14,7 @@ import { COMPARE_PAUSE_MS } from "../../../src/datanode/repair/anti-entropy.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/verify/sim/data-host.ts";
 import { writes } from "../../adapters/conformance/node-writes.ts";
 import { ANYONE } from "../../client/fakes.ts";
+import { LONG } from "../../support/long.ts";
 import { type Member, MemoryCluster } from "../memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -24,10 +25,10 @@ const big = (seed: number) => new Uint8Array(10_000).map((_, at) => (at * seed) 
 
 /** `repairedBy`: what finds bad copies. By default, both the scrub and comparisons do. */
 async function made(repairedBy?: "scrub"): Promise<{ cluster: MemoryCluster; client: Client }> {
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, 1, repairedBy);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: LONG ? 64 : 4 }, 1, repairedBy);
   const client = await cluster.client();
   for (const text of ["one", "two", "three"]) await cluster.until(client.put(PATH, bytesOf(text)));
-  cluster.runtime.advance(SCRUB_PERIOD_MS + 2_000);
+  cluster.runtime.advance(LONG ? SCRUB_PERIOD_MS + 2_000 : 2_000);
   return { cluster, client };
 }
 
@@ -68,7 +69,7 @@ function expectAlarmOnlyWhenLost(cluster: MemoryCluster, remove: (member: Member
 describe("inline bytes", () => {
   test("that are damaged are found by the scrub and restored, in the current and in kept versions", async () => {
     const { cluster } = await made();
-    for (const member of cluster.members) {
+    for (const member of LONG ? cluster.members : [cluster.member(1)]) {
       for (const random of randomsOf(member)) expect(member.store.rows.flipBit(PATH, random, 1)).toBe(true);
       expect(contentsOf(member)).not.toEqual(THREE);
       cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
@@ -77,7 +78,7 @@ describe("inline bytes", () => {
     expect(cluster.fatal).toEqual([]);
   });
 
-  test("that are missing are restored, and survive a restart", async () => {
+  test.if(LONG)("that are missing are restored, and survive a restart", async () => {
     const { cluster, client } = await made();
     const [first] = randomsOf(cluster.member(2));
     await forget(cluster, cluster.member(2), first ?? "");
@@ -148,7 +149,7 @@ describe("inline bytes", () => {
     expectAlarmOnlyWhenLost(cluster, ({ store }) => store.rows.loseContent(PATH, oldest));
   });
 
-  test("that do not fit on the disk are an alarm until there is room", async () => {
+  test.if(LONG)("that do not fit on the disk are an alarm until there is room", async () => {
     const { cluster, client } = await made();
     const { store } = cluster.member(1);
     store.bytesMax = 1;
@@ -299,7 +300,7 @@ describe("heads", () => {
     const { cluster, client } = await made();
     const good = headAt(cluster.member(3));
     await replaceHead(cluster, cluster.member(2), Uint8Array.of(255, 255, 255));
-    cluster.runtime.advance(2 * SCRUB_PERIOD_MS + 5 * COMPARE_PAUSE_MS); // time for every replica to compare and find it repaired
+    cluster.runtime.advance(2 * SCRUB_PERIOD_MS + (LONG ? 5 : 2) * COMPARE_PAUSE_MS); // every replica compares again
     expect(await alarms(cluster, client)).toEqual([]);
     expect(headAt(cluster.member(2))).toBe(good);
     expect(contentsOf(cluster.member(2))).toEqual(THREE);
@@ -425,7 +426,7 @@ describe("when the replicas change", () => {
   });
 });
 
-test("an outdated value no longer counts as unrepaired once a write has replaced it", async () => {
+test.if(LONG)("an outdated value no longer counts as unrepaired once a write has replaced it", async () => {
   const { cluster, client } = await made("scrub");
   const member = cluster.member(3);
   await cluster.until(member.store.commit(writes({ dropped: [PATH] })));
@@ -491,6 +492,7 @@ test("a repair that met a write of the file still reads every chunk when it is r
 
 test("the scrub resumes after a restart, and starts over when its period has passed", async () => {
   const { cluster, client } = await made();
+  if (!LONG) cluster.runtime.advance(SCRUB_PERIOD_MS); // the first pass
   const report = async () => await cluster.until(client.scrub(1));
   const { pass } = await report();
   expect(pass).toBeGreaterThan(0);
@@ -508,6 +510,7 @@ test("the scrub resumes after a restart, and starts over when its period has pas
 
 test("under constant client load the scrub pauses, but resumes early enough to end within its period", async () => {
   const { cluster, client } = await made();
+  if (!LONG) cluster.runtime.advance(SCRUB_PERIOD_MS); // the first pass
   const { scrub } = cluster.member(1).node.repairs;
   const { pass } = scrub.state;
   const isUnderWay = () => scrub.state.pass === pass || scrub.state.finishedAtMs === 0;

@@ -139,7 +139,7 @@ test.if(LONG)("whichever two of six disks lose their shards, every byte is read,
 });
 
 test.each([
-  ["at full speed by default", undefined, 48, 48],
+  ...(LONG ? [["at full speed by default", undefined, 48, 48]] : []),
   // Each of three DataNodes sends four shards at once, and then one in two seconds.
   ["no faster than the operator's limit", CHUNK_BYTES / 4, 1, 3 * (4 + 3)],
 ])("lost shards are rebuilt %s", async (_, rebalanceBytesPerSec, least, most) => {
