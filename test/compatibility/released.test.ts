@@ -1,8 +1,10 @@
 /** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
+import { runInProcess } from "../e2e/commands/gnu/in-process.ts";
 import { canMount } from "../frontends/mount/harness.ts";
 import { builtBinary } from "../support/harness.ts";
+import { LONG } from "../support/long.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 
@@ -11,7 +13,8 @@ let today: Surface;
 const canBeSurveyed = (line: string) => canMount || !line.startsWith("mount /tree");
 
 beforeAll(async () => {
-  today = await survey({ binary: builtBinary(), root: resolve(import.meta.dir, "../..") });
+  const help = async (...words: string[]) => (await runInProcess(["help", ...words], "/", {})).stdout;
+  today = await survey({ binary: builtBinary(), root: resolve(import.meta.dir, "../.."), help: LONG ? undefined : help });
 });
 
 test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {

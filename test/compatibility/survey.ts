@@ -10,15 +10,19 @@ import { S3Gateway } from "../support/s3-gateway.ts";
 import { emptySurface, fieldsOf, type Surface } from "./surface.ts";
 import { removeChunks, Tour } from "./tour.ts";
 
+type Help = (...words: string[]) => Promise<string>;
+
 export interface Version {
   readonly binary: string;
   /** The directory that has its src and proto. */
   readonly root: string;
+  /** A cheaper way to get the output of `qdfs help WORDS` than starting the executable for each page. */
+  readonly help?: Help;
 }
 
-export async function survey({ binary, root }: Version): Promise<Surface> {
+export async function survey({ binary, root, help }: Version): Promise<Surface> {
   const surface = emptySurface();
-  await surveyHelp(surface, binary);
+  await surveyHelp(surface, help ?? (async (...words) => (await runCommand(binary, ["help", ...words])).stdout.toString()));
   const calls = surveyProto(surface, root);
   await using cluster = await startCluster({ binary });
   const tour = new Tour(surface, cluster);
@@ -38,8 +42,7 @@ export async function survey({ binary, root }: Version): Promise<Surface> {
   return surface;
 }
 
-async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, binary: string): Promise<void> {
-  const help = async (...words: string[]) => (await runCommand(binary, ["help", ...words])).stdout.toString();
+async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, help: Help): Promise<void> {
   for (const [, name] of (await help()).matchAll(/^ {2}([a-z][a-z\d-]*) {2}/gm)) {
     const text = await help(name);
     commands.add(text.startsWith(`qdfs ${name}:`) ? name : `help ${name}`);

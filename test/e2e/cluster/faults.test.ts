@@ -97,40 +97,43 @@ describe("DataNodes", () => {
 });
 
 describe("the SuperNode", () => {
-  test.concurrent("is not needed for files, by a client that starts from a DataNode or by one that has the map", async () => {
-    await using cluster = await startCluster();
-    await putText(cluster, "/before", "x");
-    await cluster.supernode.stop("SIGKILL");
-    const fromNode = { env: { QDFS_SUPERNODE: cluster.node(1).ready.grpc, XDG_CACHE_HOME: join(cluster.dir, "no-cache") } };
-    await putText(cluster, "/during", "y", fromNode);
-    expect(await textOf(cluster, "/before", fromNode)).toBe("x");
-    // These use only the SuperNode's address, and the map that earlier commands cached.
-    await putText(cluster, "/cached", "z");
-    expect(await textOf(cluster, "/during")).toBe("y");
-    await fails(cluster, Exit.NOT_FOUND, ["cat", "/never"]);
-    using dir = scratch();
-    for (const name of ["a", "b"]) writeFileSync(join(dir.path, name), name);
-    await cluster.ok(["put", "-r", dir.path, "/tree"]);
-    // What is there already is found without a listing.
-    expect((await cluster.ok(["put", "-r", dir.path, "/tree"])).stderr).toStartWith("0 files, 0 B, 2 unchanged");
-    // A member can also restart without the SuperNode.
-    await cluster.node(0).stop("SIGKILL");
-    await cluster.node(0).start();
-    await cluster.node(1).stop("SIGKILL");
-    expect(await textOf(cluster, "/cached")).toBe("z");
-    await cluster.node(1).start();
-    await fails(cluster, Exit.UNAVAILABLE, ["ls", "/"]);
-    const waiting = cluster.ok(["ls", "/", "--wait", "10m"]);
-    await cluster.supernode.start();
-    await waiting;
-    await cluster.waitFor(({ state }) => state === "ok");
-    expect((await cluster.rows<{ path: string }>(["ls", "/"])).map(({ path }) => path)).toEqual([
-      "/before",
-      "/cached",
-      "/during",
-      "/tree",
-    ]);
-  });
+  test.concurrent.if(LONG)(
+    "is not needed for files, by a client that starts from a DataNode or by one that has the map",
+    async () => {
+      await using cluster = await startCluster();
+      await putText(cluster, "/before", "x");
+      await cluster.supernode.stop("SIGKILL");
+      const fromNode = { env: { QDFS_SUPERNODE: cluster.node(1).ready.grpc, XDG_CACHE_HOME: join(cluster.dir, "no-cache") } };
+      await putText(cluster, "/during", "y", fromNode);
+      expect(await textOf(cluster, "/before", fromNode)).toBe("x");
+      // These use only the SuperNode's address, and the map that earlier commands cached.
+      await putText(cluster, "/cached", "z");
+      expect(await textOf(cluster, "/during")).toBe("y");
+      await fails(cluster, Exit.NOT_FOUND, ["cat", "/never"]);
+      using dir = scratch();
+      for (const name of ["a", "b"]) writeFileSync(join(dir.path, name), name);
+      await cluster.ok(["put", "-r", dir.path, "/tree"]);
+      // What is there already is found without a listing.
+      expect((await cluster.ok(["put", "-r", dir.path, "/tree"])).stderr).toStartWith("0 files, 0 B, 2 unchanged");
+      // A member can also restart without the SuperNode.
+      await cluster.node(0).stop("SIGKILL");
+      await cluster.node(0).start();
+      await cluster.node(1).stop("SIGKILL");
+      expect(await textOf(cluster, "/cached")).toBe("z");
+      await cluster.node(1).start();
+      await fails(cluster, Exit.UNAVAILABLE, ["ls", "/"]);
+      const waiting = cluster.ok(["ls", "/", "--wait", "10m"]);
+      await cluster.supernode.start();
+      await waiting;
+      await cluster.waitFor(({ state }) => state === "ok");
+      expect((await cluster.rows<{ path: string }>(["ls", "/"])).map(({ path }) => path)).toEqual([
+        "/before",
+        "/cached",
+        "/during",
+        "/tree",
+      ]);
+    },
+  );
 
   test.concurrent.if(LONG)("when frozen is reported as unavailable, and answers again when it continues", async () => {
     await using cluster = await startCluster();

@@ -8,12 +8,12 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import type { Judgement } from "../../../src/verify/check/judge.ts";
-import { countChanges, fails, scratch, startCluster, until } from "../../support/harness.ts";
+import { countChanges, fails, scratch, startSmallCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
 });
 afterAll(() => cluster?.stop());
 

@@ -12,6 +12,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { NOBODY } from "../../cli/run-cli.ts";
 import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 const FILES = ["/.hidden/a", "/docs/team/b", "/photos/c"];
 /** With this default cluster, advice works only if it names its own cluster. */
@@ -23,7 +24,7 @@ let buckets: Buckets;
 let token: string;
 
 beforeAll(async () => {
-  cluster = await startSmallCluster({ superFlags: ["--secure"] });
+  cluster = withCommandsInProcess(await startSmallCluster({ superFlags: ["--secure"] }));
   token = cluster.env.QDFS_SUPERNODE ?? "";
   client = await connect({ addresses: [token] });
   buckets = new Buckets(client, realRuntime("quiet"));

@@ -9,12 +9,13 @@ import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 const files = scratch();
 let cluster: LocalCluster;
 
 beforeAll(async () => {
-  cluster = await startSmallCluster();
+  cluster = withCommandsInProcess(await startSmallCluster());
   mkdirSync(join(files.path, "photos"));
   for (const name of ["a.jpg", "b.jpg"]) writeFileSync(join(files.path, "photos", name), `photo ${name}`);
   await cluster.ok(["cluster", "add", "home", cluster.address]);

@@ -1,4 +1,4 @@
-/** What the commands for files say and do when something is not as the user thought, with the compiled executable. */
+/** What the commands for files say and do when something is not as the user thought. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
@@ -28,12 +28,13 @@ import {
 } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 const MIB = 2 ** 20;
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startSmallCluster();
+  cluster = withCommandsInProcess(await startSmallCluster());
 });
 afterAll(() => cluster?.stop());
 

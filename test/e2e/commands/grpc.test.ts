@@ -20,6 +20,7 @@ import { builtBinary, bytesOf, putText, startCluster, textOf } from "../../suppo
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 /** With one DataNode, the number of replicas that have confirmed a change is the same in every run. */
 const ONE_NODE = { nodes: 1, quorum: "n=1" };
@@ -37,7 +38,7 @@ beforeAll(async () => {
   symlinkSync("a.txt", join(source, "link"));
   for (const name of namesIn(source)) lutimesSync(join(source, name), 1e9, name === "sub/nothing" ? 0 : 1e9 + 1 / 64);
   for (const way of ["way1", "way2"]) mkdirSync(join(local, way));
-  cluster = await startCluster(ONE_NODE);
+  cluster = withCommandsInProcess(await startCluster(ONE_NODE));
 });
 afterAll(() => cluster?.stop());
 
@@ -147,7 +148,8 @@ test.each(LONG ? ["/app/[id]", "/app/*"] : ["/app/[id]"])(
 
 test("rm warns before it empties the top directory, and says what it cannot check", async () => {
   await putText(cluster, "/bucket/file", "text");
-  const { stderr } = await cluster.ok(["rm", "--grpc", "-rn", "/", "--wait", "1m"]);
+  const { exit, stderr } = await runCommand(builtBinary(), ["rm", "--grpc", "-rn", "/", "--wait", "1m"], { env: cluster.env });
+  expect(exit).toBe(Exit.DONE);
   expect(stderr).toMatch(/would delete every file under \/.*may have no trash.*stay in force/s);
 });
 

@@ -16,10 +16,11 @@ import { dirname, join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startSmallCluster();
+  cluster = withCommandsInProcess(await startSmallCluster());
 });
 afterEach(() => cluster.run(["rm", "-r", "/t"]));
 afterAll(() => cluster?.stop());

@@ -9,11 +9,12 @@ import { readWholeContent } from "../../../src/host/local/local-source.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, fails, scratch, startSmallCluster } from "../../support/harness.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 
 let cluster: LocalCluster;
 let client: Client;
 beforeAll(async () => {
-  cluster = await startSmallCluster();
+  cluster = withCommandsInProcess(await startSmallCluster());
   client = await connect({ addresses: [cluster.address] });
 });
 afterAll(async () => {

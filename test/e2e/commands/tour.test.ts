@@ -7,6 +7,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, fails, makeTree, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
@@ -27,7 +28,7 @@ interface Row {
 describe("one file", () => {
   test("of any size goes in and comes back with the checksum that put, get and stat agree on", async () => {
     using dir = scratch();
-    for (const sizeBytes of [0, 65_536, 65_537, 9 * 2 ** 20]) {
+    for (const sizeBytes of LONG ? [0, 65_536, 65_537, 9 * 2 ** 20] : [0, 9 * 2 ** 20]) {
       const bytes = bytesOf(sizeBytes, sizeBytes + 1);
       const [local, path, back] = [join(dir.path, `in-${sizeBytes}`), `/sizes/${sizeBytes}`, join(dir.path, `out-${sizeBytes}`)];
       writeFileSync(local, bytes);
@@ -71,7 +72,7 @@ describe("one file", () => {
     expect(stdout.toString()).toBe("234");
   });
 
-  test("changes on conditions only when they hold", async () => {
+  test.if(LONG)("changes on conditions only when they hold", async () => {
     await putText(cluster, "/cond", "a");
     await fails(cluster, Exit.PRECONDITION, ["put", "-", "/cond", "--if-absent"], { stdin: "x" });
     await fails(cluster, Exit.PRECONDITION, ["put", "-", "/cond", "--if-version", "7"], { stdin: "x" });
@@ -79,7 +80,7 @@ describe("one file", () => {
     expect(await textOf(cluster, "/cond")).toBe("b");
   });
 
-  test("is gone after rm, is in the trash, and comes back by restore", async () => {
+  test.if(LONG)("is gone after rm, is in the trash, and comes back by restore", async () => {
     await putText(cluster, "/bin/file", "precious");
     await cluster.ok(["rm", "/bin/file"]);
     await fails(cluster, Exit.NOT_FOUND, ["cat", "/bin/file"]);
@@ -114,7 +115,7 @@ describe("one file", () => {
 describe("trees and listings", () => {
   test("a tree comes back identical, whatever its names", async () => {
     using dir = scratch();
-    makeTree(join(dir.path, "in"), 120);
+    makeTree(join(dir.path, "in"), LONG ? 120 : 24);
     await cluster.ok(["put", "-r", join(dir.path, "in"), "/tree"]);
     await cluster.ok(["get", "-r", "/tree", join(dir.path, "out")]);
     const [want, got] = [await treeOf(join(dir.path, "in")), await treeOf(join(dir.path, "out"))];
@@ -128,7 +129,7 @@ describe("trees and listings", () => {
     expect(listed).toEqual(listed.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
   });
 
-  test("every put that returned is in the next listing", async () => {
+  test.if(LONG)("every put that returned is in the next listing", async () => {
     for (let index = 0; index < 3; index++) {
       await putText(cluster, `/fresh/${index}`, "x");
       expect((await cluster.rows<Row>(["ls", "/fresh"])).length).toBe(index + 1);
@@ -145,7 +146,7 @@ describe("trees and listings", () => {
         "-r",
         "/tree",
         "--limit",
-        "50",
+        LONG ? "50" : "25",
         ...(after === undefined ? [] : ["--after", after]),
       ]);
       if (page.length === 0) break;
@@ -189,7 +190,7 @@ describe("questions about the cluster", () => {
     expect((await fails(cluster, Exit.USAGE, ["explain", "get", "/why"])).stderr).toContain("`qdfs ls /why` shows what is in it");
   });
 
-  test("with three copies on three nodes each node holds every file", async () => {
+  test.if(LONG)("with three copies on three nodes each node holds every file", async () => {
     const all = (await cluster.rows<Row>(["ls", "-r", "/tree"])).length;
     for (const node of ["dn-1", "dn-2", "dn-3"])
       expect((await cluster.rows<Row>(["ls", "-r", "/tree", "--node", node])).length).toBe(all);

@@ -10,7 +10,7 @@ import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../../frontends/console/browser.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
-import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, bytesOf, putText, scratch, startCluster, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 
@@ -55,7 +55,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
   let cluster: LocalCluster;
   let browser: TestBrowser;
   beforeAll(async () => {
-    [cluster, browser] = await Promise.all([startCluster(), TestBrowser.start()]);
+    [cluster, browser] = await Promise.all([startSmallCluster(), TestBrowser.start()]);
   });
   afterAll(async () => {
     await browser?.[Symbol.asyncDispose]();
@@ -269,7 +269,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
   );
 });
 
-describe.if(BROWSER !== undefined)("the page of one machine", () => {
+describe.if(LONG && BROWSER !== undefined)("the page of one machine", () => {
   const runtime = realRuntime("quiet");
   let browser: TestBrowser;
   beforeAll(async () => {

@@ -13,10 +13,11 @@ const BYTES = bytesOf(16 * MIB);
 let cluster: LocalCluster;
 
 beforeAll(async () => {
+  if (!LONG) return;
   cluster = await startCluster({ nodes: 6, superFlags: ["--expect", "6"] });
   await cluster.ok(["put", "-", "/old"], { stdin: BYTES });
 });
-afterAll(() => cluster.stop());
+afterAll(() => cluster?.stop());
 
 /** The files of copies and shards of these DataNodes. */
 function filesOf(...numbers: number[]): string[] {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { S3Client } from "bun";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { judge } from "../../../src/verify/check/judge.ts";
-import { bytesOf, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { bytesOf, putText, startCluster, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { NodeFailures } from "../../support/node-failures.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
@@ -15,7 +15,7 @@ let cluster: LocalCluster;
 let gateways: readonly [S3Gateway, S3Gateway];
 
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
   gateways = [await S3Gateway.start(cluster), await S3Gateway.start(cluster)];
   await cluster.ok(["mkdir", "/photos"]);
 });

@@ -21,13 +21,14 @@ import { Intruder, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 let cluster: LocalCluster;
 /** The token of a writer in /photos. */
 let camera = "";
 beforeAll(async () => {
-  cluster = await startCluster({ superFlags: ["--secure"] });
+  cluster = withCommandsInProcess(await startCluster({ superFlags: ["--secure"] }));
   await Promise.all([
     putText(cluster, "/secret/a", "a secret"),
     putText(cluster, "/photos/2026/a", "a photo"),
@@ -123,7 +124,7 @@ test("every bad token gets a sentence that says what to do", async () => {
   const datanode = ["datanode", "--port", "0", "--data"];
   const uses = [["put", "-", "/x"], ["get", "/secret/a", "-"], ["cat", "/secret/a"], ["ls"], ["status"], datanode];
   for (const [kind, [token = "", words = ""]] of Object.entries(tokens))
-    for (const args of uses) {
+    for (const args of LONG || kind === "revoked" ? uses : [["cat", "/secret/a"], datanode]) {
       const own = args === datanode ? [...args, join(files.path, kind)] : args;
       const { stderr } = await fails(cluster, Exit.DENIED, own, as(token));
       // A DataNode cannot log in, so it gets the same cause, but other advice.
@@ -210,7 +211,7 @@ test.if(LONG)("the list of processes shows no token of a cluster that `qdfs up` 
 });
 
 // Only Linux has all of 127.0.0.0/8.
-test.if(process.platform === "linux")("the first start prints the commands for all other machines", async () => {
+test.if(LONG && process.platform === "linux")("the first start prints the commands for all other machines", async () => {
   using files = scratch();
   const env = { HOME: files.path, PATH: process.env.PATH ?? "", NO_COLOR: "1" };
   const dir = (name: string) => join(files.path, name);
