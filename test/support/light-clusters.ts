@@ -3,12 +3,10 @@ import { afterAll, beforeAll, spyOn } from "bun:test";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { CacheGroup } from "../../src/client/cluster/cache-group.ts";
 import * as connecting from "../../src/client/connect.ts";
-import * as placement from "../../src/core/cluster/map/placement.ts";
+import { reducePartitions } from "./few-partitions.ts";
 import { LONG } from "./long.ts";
 
-const PARTITIONS = 8;
 const { connect } = connecting;
-const { firstAssignment } = placement;
 
 let holders = 0;
 let spies: readonly Disposable[] = [];
@@ -22,9 +20,7 @@ export function lightenClusters(): Disposable {
     const { random, timers } = realRuntime("quiet");
     const cacheGroup = new CacheGroup(random.hex(32), timers);
     spies = [
-      spyOn(placement, "firstAssignment").mockImplementation((nodes, policy, count = PARTITIONS) =>
-        firstAssignment(nodes, policy, count),
-      ),
+      reducePartitions(),
       spyOn(connecting, "connect").mockImplementation((options) => connect({ ...options, cacheGroup })),
     ];
   }

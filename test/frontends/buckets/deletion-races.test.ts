@@ -12,7 +12,7 @@ const outcome = (work: Promise<unknown>) => work.then(() => "done").catch((error
 
 /** The bucket `data` with object lock. */
 async function start(seed = 1) {
-  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 1 }, seed);
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 1, partitions: LONG ? 64 : 2 }, seed);
   const direct = await cluster.client();
   /** `before` runs ahead of each request of this gateway. */
   const gateway = (before = async (_call: string, _name: string) => {}) => {

@@ -14,7 +14,7 @@ const CODEC = {
 };
 
 async function heldByAnother(renewedAgoMs: number) {
-  const cluster = new MemoryCluster();
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: 4 });
   const register = new StoredValue(await cluster.client(), "/lease", json(v.any(), "the lease"));
   const change = (fields) => cluster.until(register.update((before) => ({ ...before, ...fields })));
   await change({ holder: "another", atMs: cluster.runtime.clock.wallMs() - renewedAgoMs });

@@ -33,7 +33,7 @@ function randomPolicy(seed: number): object[] {
 const POLICIES = [
   [allow(["GetObject", "ListBucket"])],
   [allow(["Get*", "List*"]), allow(["DeleteObject"], ["*/b/*"])],
-  ...Array.from({ length: LONG ? 60 : 1 }, (_, seed) => randomPolicy(seed)),
+  ...Array.from({ length: LONG ? 60 : 0 }, (_, seed) => randomPolicy(seed)),
 ];
 
 /** Writes each file twice, and deletes half of them. Every version has a content, a tag and a size that no other has. */

@@ -26,6 +26,8 @@ import { UNARY_BYTES_MAX } from "../../../src/frontends/files-service/front-end.
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { StandardClient } from "../../adapters/transport/standard-client.ts";
+import { reducePartitions } from "../../support/few-partitions.ts";
+import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
 import { endOf, PlainFiles } from "./plain-files.ts";
 
@@ -33,6 +35,7 @@ const runtime = realRuntime("quiet");
 const content = Buffer.from("hello");
 
 async function start(count: number, n: number, secure: boolean) {
+  using _ = LONG ? undefined : reducePartitions();
   const root = mkdtempSync(join(tmpdir(), "qdfs-files-"));
   /** The servers that have opened the front end, by their HTTP address. */
   const hosts = new Map<string, FilesHost>();
@@ -331,7 +334,7 @@ describe("in a secure cluster", () => {
     expect(await endOf(files.call("Get", { path: "/first" }))).toBe("UNAUTHENTICATED refused");
   });
 
-  test("idle credentials make room for new ones", async () => {
+  test.if(LONG)("idle credentials make room for new ones", async () => {
     for (let at = 0; at <= CREDENTIALS_MAX; at += 1) {
       using files = open(derived(cluster.admin));
       await files.call("Get", { path: "/first" });

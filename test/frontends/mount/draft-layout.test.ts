@@ -123,7 +123,7 @@ test("an append neither stores nor needs the long chunk before it", async () => 
   expect(await file.append(file.bytes(KIB))).toBe(KIB);
 });
 
-test("once each chunk of 1 GiB has been changed, a change of 8 KiB stores 128 KiB, and all history stays", async () => {
+test.if(LONG)("once each chunk of 1 GiB has been changed, a change of 8 KiB stores 128 KiB, and all history stays", async () => {
   const file = new File();
   const model = file.bytes(GIB);
   await file.write(0, model);

@@ -66,7 +66,7 @@ function resized(bytes: Buffer, sizeBytes: number): Buffer {
 }
 
 test("drafts that share a tiny spool hold what was written to them, while they evict each other's chunks", async () => {
-  for (let seed = 1; seed <= (LONG ? 1000 : 12); seed += 1) {
+  for (let seed = 1; seed <= (LONG ? 1000 : 4); seed += 1) {
     const spoolBytes = [1, CHUNK, 3 * CHUNK, 20 * CHUNK][seed % 4];
     const { runtime, spool, pause, contentOf, ports } = setUp(seed, spoolBytes);
     const below = (count) => Math.floor(runtime.random.unit() * count);

@@ -13,6 +13,7 @@ import type { FileSystem, MountOptions } from "../../../src/frontends/mount/type
 import { ModelKernel, rethrowBug } from "../../../src/verify/sim/kernel/kernel.ts";
 import { Program } from "../../../src/verify/sim/kernel/program.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+import { LONG } from "../../support/long.ts";
 
 export const CHUNK = 4096;
 export const TIMEOUT_MS = 2_000;
@@ -66,7 +67,8 @@ export class Stage {
   }
 
   async #start() {
-    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, keepVersions: this.#keepVersions }, this.#seed);
+    const shape = { n: 3, w: 2, r: 2, keepVersions: this.#keepVersions, partitions: LONG ? 64 : 4 };
+    const cluster = new MemoryCluster(shape, this.#seed);
     const machine = async (name: string): Promise<Machine> => {
       const cache = openChunkCache(undefined, { memoryBytes: MIB, diskBytes: 0 }, cluster.runtime.log);
       const client = await cluster.client(name, TIMEOUT_MS, cache);

@@ -4,6 +4,7 @@ import { parseXml, readXml, type XmlNode } from "../../../src/frontends/s3-proto
 import { payloadOf } from "../../../src/frontends/s3-protocol/payload.ts";
 import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
+import { LONG } from "../../support/long.ts";
 import { cut } from "../s3/streams.ts";
 
 const keysOf = (root: XmlNode) => root.all("Object").map((object) => object.textOf("Key"));
@@ -57,7 +58,7 @@ describe("XML that is read", () => {
     expect(() => parseXml(text)).toThrow(refused);
   });
 
-  test("may have 1,000 names of 1,024 characters that are all escaped", async () => {
+  test.if(LONG)("may have 1,000 names of 1,024 characters that are all escaped", async () => {
     const text = `<Delete>${`<Object><Key>${"&quot;".repeat(1_024)}</Key></Object>`.repeat(1_000)}</Delete>`;
     const request = parseRequest("POST", "/b?delete", []);
     const root = await readXml(payloadOf(request, undefined, cut(Buffer.from(text))));

@@ -18,7 +18,7 @@ let cluster: MemoryCluster;
 let client: Client;
 
 beforeEach(async () => {
-  cluster = new MemoryCluster();
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: 4 });
   client = await cluster.client();
 });
 

@@ -12,6 +12,8 @@ import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { parseXml, type XmlNode } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
+import { reducePartitions } from "../../support/few-partitions.ts";
+import { LONG } from "../../support/long.ts";
 import { ownMapCache } from "../../support/own-map-cache.ts";
 import { whenReachable } from "../../support/patience.ts";
 import { patientClient } from "../../support/patient-client.ts";
@@ -54,6 +56,7 @@ export class ServedS3 {
     serve?: (admin: string) => Promise<S3Server>,
     { isEncrypted = false } = {},
   ): Promise<ServedS3> {
+    using _ = LONG ? undefined : reducePartitions();
     const root = mkdtempSync(join(tmpdir(), "qdfs-s3-"));
     const mapCache = ownMapCache(join(root, "map-cache"));
     const runtime = realRuntime("warn");

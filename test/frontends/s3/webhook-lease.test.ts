@@ -12,7 +12,7 @@ let first: WebhookLease;
 let second: WebhookLease;
 
 beforeEach(async () => {
-  cluster = new MemoryCluster();
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, partitions: 4 });
   const [a, b] = [await cluster.client("a"), await cluster.client("b")];
   [first, second] = [new WebhookLease(a, cluster.runtime, "index"), new WebhookLease(b, cluster.runtime, "index")];
   expect(await cluster.until(first.take(NEVER))).toEqual({});

@@ -44,7 +44,7 @@ export class Comparison implements AsyncDisposable {
     const superFlags = ["--keep-versions", String(VERSIONS_KEPT)];
     const mounts = stack.use(await startTwoMounts({ nodes: 1, quorum: "n=1,w=1,r=1", superFlags }));
     const interpreter = join(mounts.cluster.dir, "interpreter");
-    run(["cc", "-O1", "-o", interpreter, join(import.meta.dir, "interpreter.c")]);
+    run(["cc", "-O0", "-o", interpreter, join(import.meta.dir, "interpreter.c")]);
     const { address, dir } = mounts.cluster;
     const client = await connect({ addresses: [address], cacheDir: join(dir, "cache-client"), runtime: realRuntime("quiet") });
     stack.move();

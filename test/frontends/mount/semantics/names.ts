@@ -1,6 +1,7 @@
 /** Times of directories, one winner for each name, renames that cross, and inode numbers. */
 import { describe, expect, test } from "bun:test";
 import { FRESH_MS } from "../../../../src/frontends/mount/tree.ts";
+import { LONG } from "../../../support/long.ts";
 import { before, CHUNK, errnoOf, it, Stage, textOf } from "../mounted.ts";
 
 /** A change is in the catalogue within 100 ms, and a mount keeps attributes for a second. */
@@ -233,7 +234,7 @@ describe("renames of directories on two mounts", () => {
     return async () => (await files()).map((name) => name.slice(top.length + 1)).join(" ");
   }
 
-  for (const delayMs of [0, 2, 500])
+  for (const delayMs of LONG ? [0, 2, 500] : [0, 2])
     it(`of two that go into each other ${delayMs} ms apart, one wins, and the other changes nothing`, async (scene) => {
       const { a, b, wait } = scene;
       const files = await plant(scene, "t");

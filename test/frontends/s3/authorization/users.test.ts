@@ -12,6 +12,7 @@ import { explainAccess } from "../../../../src/frontends/s3/gateway/explain.ts";
 import { openKeys } from "../../../../src/frontends/s3/gateway/open-keys.ts";
 import { OPERATIONS } from "../../../../src/frontends/s3/gateway/operations.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
+import { LONG } from "../../../support/long.ts";
 import { SAMPLES, World } from "./world.ts";
 
 const arns = (names) => names.map((name) => `arn:aws:s3:::${name}`);
@@ -21,6 +22,8 @@ const ALL = allow("s3:*", "*");
 const ADMIN = { Effect: "Allow", Action: "admin:*" };
 
 describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
+  /** For rules that do not depend on the kind of cluster. */
+  const rule = test.if(LONG || kind === "secure");
   let world: World;
   let buckets = 0;
   beforeAll(async () => {
@@ -71,7 +74,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(granted).toEqual([]);
   });
 
-  test("a batch deletes only what the user may delete, and a copy needs both ends", async () => {
+  rule("a batch deletes only what the user may delete, and a copy needs both ends", async () => {
     const { bucket, object, get } = await scene();
     const user = await world.user([allow("s3:*", `${bucket}/own/*`)]);
     const body = xml("Delete", { Object: [{ Key: object.key }, { Key: "own/a" }] });
@@ -81,7 +84,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await status(user, { method: "PUT", path: `/${bucket}/own/b`, headers: { "x-amz-copy-source": get.path } })).toBe(403);
   });
 
-  test("DeleteObject deletes the null version only in a bucket that never had versioning, and not past a Deny", async () => {
+  rule("DeleteObject deletes the null version only in a bucket that never had versioning, and not past a Deny", async () => {
     const [{ root }, path] = [world.keys, "/unversioned/a"];
     await world.must(root, { method: "PUT", path: "/unversioned" });
     const remove = { method: "DELETE", path, query: { versionId: "null" } };
@@ -105,7 +108,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await status(user, remove)).toBe(403);
   });
 
-  test("policies that never match are stored, and the doctor names them and their users", async () => {
+  rule("policies that never match are stored, and the doctor names them and their users", async () => {
     const { bucket } = await scene();
     const Condition = { StringLike: { "s3:x-amz-copy-source": "/other/*" } };
     await world.putPolicy(bucket, [{ ...deny("s3:PutObject", `${bucket}/*`), Condition }]);
@@ -119,7 +122,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     ]);
   });
 
-  test("a Deny of a group, a service account, a session or the bucket wins", async () => {
+  rule("a Deny of a group, a service account, a session or the bucket wins", async () => {
     const { bucket, get } = await scene();
     const [user, no] = [await world.user([ALL]), [ALL, deny("s3:GetObject", `${bucket}/*`)]];
     expect(await status(user, get)).toBe(200);
@@ -161,7 +164,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await rights()).toEqual([200, 200, true]);
   });
 
-  test("a new user does not inherit what a bucket policy allows to an earlier one with the same name", async () => {
+  rule("a new user does not inherit what a bucket policy allows to an earlier one with the same name", async () => {
     const { bucket, get } = await scene();
     const [user, other] = [await world.user(), await world.user()];
     const named = { ...allow("s3:GetObject", `${bucket}/*`), Principal: { AWS: [user.accessKey, other.accessKey] } };
@@ -174,7 +177,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await status(user, get)).toBe(200);
   });
 
-  test("a user that is removed while it holds back the body of a request changes nothing", async () => {
+  rule("a user that is removed while it holds back the body of a request changes nothing", async () => {
     const { bucket, object, get } = await scene();
     const requests = [
       policyOf(bucket, { ...allow("s3:GetObject", `${bucket}/*`), Principal: "*" }),
@@ -201,7 +204,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
       expect([added, world.keys.root].map(manages)).toEqual([false, true]);
     });
 
-  test("policies have MinIO's wider meanings, except where that would destroy versions", async () => {
+  rule("policies have MinIO's wider meanings, except where that would destroy versions", async () => {
     const { bucket, object, get } = await scene();
     const user = await world.user([allow(["s3:GetObject", "s3:ListBucket", "s3:PutObject", "s3:Delete*t"], `${bucket}/*`)]);
     const { text } = await world.must(user, { method: "GET", path: "/" });
@@ -218,7 +221,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await status(home, { method: "PUT", path: `/${bucket}/${user.accessKey}/a` })).toBe(403);
   });
 
-  test("the tags of a new object are allowed under the conditions of s3:PutObject", async () => {
+  rule("the tags of a new object are allowed under the conditions of s3:PutObject", async () => {
     const { bucket } = await scene();
     const when = (operator) => ({ Condition: { [operator]: { "s3:x-amz-storage-class": "STANDARD_IA" } } });
     const put = (headers) => ({ method: "PUT", path: `/${bucket}/a`, headers: { "x-amz-tagging": "a=b", ...headers } });
@@ -233,7 +236,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     }
   });
 
-  test("a user cannot widen its rights with a bucket policy, an ACL or the public access block", async () => {
+  rule("a user cannot widen its rights with a bucket policy, an ACL or the public access block", async () => {
     const { bucket, get } = await scene();
     const open = policyOf(bucket, { ...allow("s3:GetObject", `${bucket}/*`), Principal: "*" });
     const limited = await world.user([ALL, deny(["s3:GetObject", "s3:ListBucket"], bucket, `${bucket}/folder/*`)]);
@@ -294,7 +297,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await statuses()).toEqual([200, 403, 400]);
   });
 
-  test("the listener of a removed user ends without waiting for an event or a ping", async () => {
+  rule("the listener of a removed user ends without waiting for an event or a ping", async () => {
     const { bucket } = await scene();
     const user = await world.user([ALL]);
     const query = { events: "s3:ObjectCreated:*", ping: "60" };
@@ -306,7 +309,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect((await lines.next()).done).toBe(true);
   });
 
-  test("a user can sign with version 2 and in a form, and is judged by its policies there, too", async () => {
+  rule("a user can sign with version 2 and in a form, and is judged by its policies there, too", async () => {
     const { bucket, get } = await scene();
     const statusesOf = async ({ accessKey, secretKey }) => {
       const sign = (text) => createHmac("sha1", secretKey).update(text).digest("base64");
@@ -326,7 +329,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await statusesOf(await world.user())).toEqual([403, 403]);
   });
 
-  test("a stored policy that the gateway cannot parse refuses its users", async () => {
+  rule("a stored policy that the gateway cannot parse refuses its users", async () => {
     const { get } = await scene();
     const user = await world.user([ALL], [ALL]);
     const name = `of-group-of-${user.accessKey}`;
@@ -338,7 +341,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect((await world.send(user, get)).text).toContain("cannot enforce");
   });
 
-  test("an explanation names the statement that decides, and agrees with the gateway", async () => {
+  rule("an explanation names the statement that decides, and agrees with the gateway", async () => {
     const { bucket, object, get } = await scene();
     const secret = { Sid: "NoFolder", ...deny("s3:GetObject", `${bucket}/folder/*`) };
     const [user, guest] = [await world.user([ALL], [secret]), await world.user()];

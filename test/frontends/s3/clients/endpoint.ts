@@ -4,7 +4,7 @@ import { createServer, connect as tcpConnect } from "node:net";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
-import { bytesOf, makeTree, scratch, startCluster } from "../../../support/harness.ts";
+import { bytesOf, makeTree, scratch, startSmallCluster } from "../../../support/harness.ts";
 import { NodeFailures } from "../../../support/node-failures.ts";
 import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { Receiver } from "../receiver.ts";
@@ -56,7 +56,7 @@ export class Endpoint implements AsyncDisposable {
     const keyFile = join(dir.path, "key");
     writeFileSync(keyFile, bytesOf(32), { mode: 0o600 });
     const secure = { superFlags: ["--secure"], env: { QDFS_ENCRYPT: "true", QDFS_KEY_FILE: keyFile } };
-    const cluster = await startCluster(keyFlags ? secure : {});
+    const cluster = await startSmallCluster(keyFlags ? secure : {});
     const create = async (flags: readonly string[]) => (await cluster.rows(["token", "create", ...flags, "--wait", "5m"]))[0];
     const key = keyFlags && (await create(["--s3", ...keyFlags]));
     const env = key ? { QDFS_SUPERNODE: (await create(["--role", "gateway"])).token } : {};

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../../support/long.ts";
 import { openSite } from "./site.ts";
 
-for (const hasFeed of [true, false])
+for (const hasFeed of LONG ? [true, false] : [true])
   for (const when of ["while the mirror runs", "between two runs", "in a gap of the target's feed"])
     test(`a change at the target is reported or repaired: ${when}, source ${hasFeed ? "with" : "without"} a feed`, async () => {
       const site = await openSite({ hasFeed });

@@ -6,7 +6,7 @@ import { md5 } from "../mock-bucket.ts";
 import { openSite } from "./site.ts";
 
 const KEYS = ["a", "a/", "a/b", "b", "c", "d", "e", "f"];
-const STEPS = 150;
+const STEPS = LONG || process.env.MIRROR_SEED ? 150 : 50;
 const { MIRROR_SEED } = process.env;
 const SEEDS = MIRROR_SEED ? [Number(MIRROR_SEED)] : Array.from({ length: LONG ? 100 : 1 }, (_, index) => index + 1);
 

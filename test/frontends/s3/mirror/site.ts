@@ -7,6 +7,7 @@ import { storedVersions } from "../../../../src/frontends/buckets/versions.ts";
 import { runMirror } from "../../../../src/frontends/s3/mirror/run.ts";
 import { verifyCopy } from "../../../../src/frontends/s3/mirror/verify.ts";
 import { MemoryCluster } from "../../../datanode/memory-cluster.ts";
+import { LONG } from "../../../support/long.ts";
 import { ModelSource } from "./model-source.ts";
 
 export const BUCKET = "photos";
@@ -14,7 +15,8 @@ export const EVERY_MS = 4_000;
 
 export async function openSite({ hasVersions = true, hasFeed = true, seed = 1, shape = {} } = {}) {
   await warmUpChecksums(32);
-  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, keepVersions: 10, isOpen: true, ...shape }, seed);
+  const partitions = LONG ? 64 : 2;
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, keepVersions: 10, isOpen: true, partitions, ...shape }, seed);
   const { runtime } = cluster;
   const client = await cluster.client();
   const source = new ModelSource(runtime, hasVersions, hasFeed);
