@@ -10,7 +10,7 @@ const ZERO = "0";
 const NON_ZERO = "1";
 const MEASUREMENT = "2";
 
-/** What each kind of number in a transcript matches. A large measurement in a table has no decimals, and looks like a count. */
+/** What each kind of number in a transcript matches. In tables, large measurements lack decimals, and look like counts. */
 const NUMBER_PATTERNS: Readonly<Record<string, string>> = {
   [ZERO]: ZERO,
   [NON_ZERO]: `[${NON_ZERO}${MEASUREMENT}]`,
