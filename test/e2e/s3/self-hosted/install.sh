@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs Synapse, and prints the directory of its programs. It needs uv, which ../../clients/install.sh installs.
+# Installs Synapse, and prints the directory of its programs. It needs the uv of test/frontends/s3/clients/install.sh.
 set -euo pipefail
 home=${XDG_CACHE_HOME:-$HOME/.cache}/qdfs-s3-clients/synapse
 exec 3>&1 >&2

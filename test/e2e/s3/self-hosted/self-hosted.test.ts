@@ -2,13 +2,13 @@
 import { test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { withAdminPath } from "../../../../../src/verify/chaos/processes/own-namespaces.ts";
-import { canRun, IN_NAMESPACES } from "../../../../e2e/own-network.ts";
-import { installFromConda, installFromDebian, manualBlock } from "../../../../e2e/proxies.ts";
-import { RunningProcess } from "../../../../install/shell.ts";
-import { builtBinary, scratch } from "../../../../support/harness.ts";
-import { LONG, MUST_NOT_SKIP } from "../../../../support/long.ts";
-import { installClients } from "../../clients/install.ts";
+import { withAdminPath } from "../../../../src/verify/chaos/processes/own-namespaces.ts";
+import { installClients } from "../../../frontends/s3/clients/install.ts";
+import { RunningProcess } from "../../../install/shell.ts";
+import { builtBinary, scratch } from "../../../support/harness.ts";
+import { LONG, MUST_NOT_SKIP } from "../../../support/long.ts";
+import { canRun, IN_NAMESPACES } from "../../own-network.ts";
+import { installFromConda, installFromDebian, manualBlock } from "../../proxies.ts";
 
 const PAGE = "docs/guides/applications.md";
 
