@@ -1,9 +1,9 @@
 /** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
-import { runInProcess } from "../e2e/commands/gnu/in-process.ts";
 import { canMount } from "../frontends/mount/harness.ts";
 import { builtBinary } from "../support/harness.ts";
+import { runInProcess } from "../support/in-process.ts";
 import { LONG } from "../support/long.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";

@@ -1,7 +1,7 @@
 /** For test files with so many commands that starting the executable is most of their cost. */
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { runInProcess } from "../support/in-process.ts";
 import { LONG } from "../support/long.ts";
-import { runInProcess } from "./commands/gnu/in-process.ts";
 
 /** These commands end by themselves and start no process. test/compatibility and tour.test.ts run them in the executable. */
 const VERBS = new Set("put get cat ls stat cp mv rm mkdir du find tree versions restore trash sync diff".split(" "));

@@ -6,7 +6,7 @@ import { bucketName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { startSmallCluster } from "../../support/harness.ts";
-import { runInProcess } from "./gnu/in-process.ts";
+import { runInProcess } from "../../support/in-process.ts";
 
 let cluster: LocalCluster;
 let client: Client;

@@ -10,11 +10,11 @@ import { type Client, connect } from "../../../src/client/connect.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, scratch, startCluster } from "../../support/harness.ts";
+import { runInProcess } from "../../support/in-process.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { SEED } from "../../support/seed.ts";
-import { runInProcess } from "../commands/gnu/in-process.ts";
 import { directory, type Entry, file, readLocal, type Tree, writeLocal } from "../commands/gnu/trees.ts";
 
 const RELEASES = { "0.6.0": RELEASE_0_6_0, "0.7.0": RELEASE_0_7_0 };

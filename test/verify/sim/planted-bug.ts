@@ -42,7 +42,7 @@ export function disabledGuards(file: string, test: string, guards: readonly Disa
   }));
 }
 
-/** The code that deletes or overwrites data: backups, sync, provisioning, the move from MinIO, the mirror, and parts of DataNodes. */
+/** The code that deletes or overwrites data: backups, sync, provisioning, imports, the mirror, and parts of DataNodes. */
 const DELETING_CODE =
   /^src\/(host|datanode\/(garbage|migration|chunks|stripes)|adapters\/storage\/datanode|frontends\/s3\/mirror)\//;
 

@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import type { Difference } from "../../../../src/cli/help/topics/coming-from.ts";
 import type { Client } from "../../../../src/client/connect.ts";
 import { scratch } from "../../../support/harness.ts";
-import { runInProcess } from "./in-process.ts";
+import { runInProcess } from "../../../support/in-process.ts";
 import { expand, runReference } from "./reference.ts";
 import type { Scenario } from "./scenarios.ts";
 import { describeEntry, directory, readCluster, readLocal, type Tree, writeCluster, writeLocal } from "./trees.ts";

@@ -8,9 +8,9 @@ import { type Difference, GNU_DIFFERENCES } from "../../../../src/cli/help/topic
 import { connect } from "../../../../src/client/connect.ts";
 import { fuzzing } from "../../../fuzz/fuzz.ts";
 import { bytesOf, scratch, startSmallCluster } from "../../../support/harness.ts";
+import { runInProcess } from "../../../support/in-process.ts";
 import { LONG } from "../../../support/long.ts";
 import { mismatch, type Store } from "./compare.ts";
-import { runInProcess } from "./in-process.ts";
 import { runProgram } from "./reference.ts";
 import { type Scenario, scenarios, VERBS } from "./scenarios.ts";
 import { directory, file, link, readCluster, readLocal, type Tree, writeCluster, writeLocal } from "./trees.ts";

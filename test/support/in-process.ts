@@ -1,7 +1,7 @@
 /** Runs a command line in the test's process, which costs a fraction of starting the executable. */
 import { spyOn } from "bun:test";
 import { Readable } from "node:stream";
-import { runCommandLine } from "../../../../src/cli/entry/run.ts";
+import { runCommandLine } from "../../src/cli/entry/run.ts";
 
 /** A command expects its process to end, so it never removes its listeners for these events. */
 const EVENTS: readonly (readonly [NodeJS.EventEmitter, string])[] = [
