@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_118,
+    seed: 50_016,
   },
   {
     name: "erased-without-a-floor",
@@ -68,7 +68,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_341,
+    seed: 50_056,
   },
   {
     name: "kept-versions-collected",

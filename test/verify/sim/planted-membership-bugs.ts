@@ -176,7 +176,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "flap",
-    seed: 50_086,
+    seed: 50_216,
   },
   {
     name: "no-barrier",

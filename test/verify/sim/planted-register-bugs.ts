@@ -18,7 +18,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_224,
+    seed: 50_034,
   },
   {
     name: "eviction-without-floor",
@@ -198,7 +198,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_008,
+    seed: 50_063,
   },
   {
     name: "listing-without-wait",

@@ -94,7 +94,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 7,
+    seed: 8,
   },
   {
     name: "joined-again",
@@ -163,6 +163,6 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "crashes",
-    seed: 50_008,
+    seed: 50_011,
   },
 ];
