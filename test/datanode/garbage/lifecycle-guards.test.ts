@@ -13,7 +13,10 @@ import { collectingCluster, interrupt, MINUTE_MS, SMALL, VERSIONED } from "./col
 /** The day of a rule ends at the midnight after it. */
 const RULE_DAY_MS = 2 * DAY_MS;
 const EVERYTHING = { expireAfterMs: DAY_MS, discardAfterMs: DAY_MS, abortAfterMs: DAY_MS };
-const withRule = (rule) => ({ ...VERSIONED, lifecycle: [{ id: "rule", prefix: "", tags: {}, ...rule }] });
+const withRules = (...rules) => ({
+  ...VERSIONED,
+  lifecycle: rules.map((rule, index) => ({ id: `rule-${index}`, prefix: "", tags: {}, ...rule })),
+});
 
 /** `runAfter` skips time, and then applies the rules. */
 async function bucketWith(settings: object) {
@@ -27,7 +30,7 @@ async function bucketWith(settings: object) {
 }
 
 test("a rule leaves young files, versions, delete markers and uploads", async () => {
-  const { client, until, put, runAfter, versions } = await bucketWith(withRule(EVERYTHING));
+  const { client, until, put, runAfter, versions } = await bucketWith(withRules(EVERYTHING));
   await until(Promise.all([put("/b/f", 2), client.remove("/b/marker", { always: true })]));
   const upload = await until(client.uploads.begin("/b/f", {}, ""));
   await runAfter(DAY_MS - MINUTE_MS);
@@ -39,7 +42,8 @@ test("a rule leaves young files, versions, delete markers and uploads", async ()
 
 test("a rule leaves the files, versions and delete markers outside its prefix", async () => {
   const { client, until, put, runAfter, versions } = await bucketWith(
-    withRule({ ...EVERYTHING, expireMarkers: true, prefix: "tmp/" }),
+    // Without the second rule, the other files would not even be examined.
+    withRules({ ...EVERYTHING, expireMarkers: true, prefix: "tmp/" }, { abortAfterMs: DAY_MS }),
   );
   await until(Promise.all([put("/b/tmp/f", 2), put("/b/f", 2), client.remove("/b/marker", { always: true })]));
   await runAfter(RULE_DAY_MS);
@@ -47,7 +51,7 @@ test("a rule leaves the files, versions and delete markers outside its prefix", 
 });
 
 test("a rule that expires all files leaves uploads and the bucket's own directory", async () => {
-  const { client, until, put, runAfter, versions } = await bucketWith(withRule({ expireAfterMs: DAY_MS }));
+  const { client, until, put, runAfter, versions } = await bucketWith(withRules({ expireAfterMs: DAY_MS }));
   await until(client.makeDirectory("/b").then(() => put("/b/f")));
   const upload = await until(client.uploads.begin("/b/f", {}, ""));
   await runAfter(RULE_DAY_MS);
@@ -56,7 +60,7 @@ test("a rule that expires all files leaves uploads and the bucket's own director
 });
 
 test("no rule applies to a left-out object of which only some versions have been fetched", async () => {
-  const { cluster, until, put, runAfter } = await bucketWith(withRule(EVERYTHING));
+  const { cluster, until, put, runAfter } = await bucketWith(withRules(EVERYTHING));
   await until(put("/b/f", 2));
   const { store } = cluster.disk(1);
   const stored = store.register("/b/f");
@@ -69,7 +73,7 @@ test("no rule applies to a left-out object of which only some versions have been
 });
 
 test("a part that is sent again after a rule has found it expired stays", async () => {
-  const { until, put, runAfter } = await bucketWith(withRule(EVERYTHING));
+  const { until, put, runAfter } = await bucketWith(withRules(EVERYTHING));
   const send = () => put(partName("/b/f", "0".repeat(16), 1));
   await until(send());
   using remove = interrupt(Coordinator, "remove", send);
@@ -78,7 +82,7 @@ test("a part that is sent again after a rule has found it expired stays", async 
 });
 
 test("a delete marker stays while only an archived version is behind it", async () => {
-  const { client, until, putAndDelete, runAfter, versions } = await bucketWith(withRule({ expireMarkers: true }));
+  const { client, until, putAndDelete, runAfter, versions } = await bucketWith(withRules({ expireMarkers: true }));
   await until(client.put("/b/f", SMALL, { headers: () => ({ [LOCK.HOLD]: "ON" }) }));
   await until(putAndDelete("/b/f", 30));
   await until(client.purge("/b", { trash: true, versioned: ["/b"] }));
@@ -90,7 +94,7 @@ test.each([
   ["spend", RateLimit],
   ["discard", Coordinator],
 ])("an expired version that is current again just before %s stays", async (method, type) => {
-  const { client, until, put, skip, run, versions } = await bucketWith(withRule({ discardAfterMs: DAY_MS }));
+  const { client, until, put, skip, run, versions } = await bucketWith(withRules({ discardAfterMs: DAY_MS }));
   await until(put("/b/f"));
   const { version, random } = await until(client.put("/b/f", SMALL));
   skip(RULE_DAY_MS);

@@ -55,11 +55,11 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
 });
 
 /** One DataNode with the bucket /b, which has versioning and this rule. `runRound` spares a test the wait for the next round. */
-async function bucketWith(rule) {
+async function bucketWith(...rules) {
   const { cluster, client, until, wake } = await collectingCluster();
   const setRules = (lifecycle) =>
     client.put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle })));
-  await until(setRules([{ id: "rule", prefix: "", tags: {}, ...rule }]));
+  await until(setRules(rules.map((rule, index) => ({ id: `rule-${index}`, prefix: "", tags: {}, ...rule }))));
   /** `meanwhile` runs after the round has decided on its first deletion, and before it makes it. */
   const runRound = async (meanwhile = async () => {}) => {
     cluster.runtime.advance(5 * SECOND_MS);
@@ -80,7 +80,8 @@ async function bucketWith(rule) {
 }
 
 test("a rule aborts only the uploads under its prefix", async () => {
-  const { client, until, runRound } = await bucketWith({ prefix: "tmp/", abortAfterMs: SECOND_MS });
+  // Without the second rule, the other upload would not even be examined.
+  const { client, until, runRound } = await bucketWith({ prefix: "tmp/", abortAfterMs: SECOND_MS }, { expireMarkers: true });
   const inside = await until(client.uploads.begin("/b/tmp/a", {}, ""));
   const outside = await until(client.uploads.begin("/b/other", {}, ""));
   await runRound();

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
+import { BATCH } from "../../../src/core/workers/batches.ts";
 import { TimeSlice } from "../../../src/core/workers/time-slice.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -89,6 +90,10 @@ test("an unfinished upload stays for a week, and a file does not expire with it"
 
 test("resumable uploads that begin anew while their expired predecessors are being deleted keep their chunks", async () => {
   const { cluster, client, until, skip, run, chunkFiles } = await collectingCluster();
+  // The second upload has begun anew before its batch starts.
+  using cleanup = new DisposableStack();
+  cleanup.adopt({ ...BATCH }, (usual) => void Object.assign(BATCH, usual));
+  Object.assign(BATCH, { itemsMax: 1 });
   const paths = ["/first", "/second"];
   const options = { resumeKey: "key" };
   async function* failingAfter(chunk: Uint8Array) {
