@@ -103,6 +103,12 @@ export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a disabled group still grants", "if (!isEnabled)", "if (false)", "open.*disabled group"],
   ]),
   ...guardsIn("users/account", "iam/users/register", [
+    [
+      "the account of the users counts as created after any failure",
+      'if (codeOf(error) !== "ALREADY_EXISTS")',
+      "if (false)",
+      "a failure to create",
+    ],
     ["the unused account of the users cannot be revoked", "if (count === 0)", "if (false)", "open time"],
   ]),
   ...guardsIn("users/administration", "iam/users/register", [

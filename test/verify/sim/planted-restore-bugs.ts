@@ -82,4 +82,12 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
       "has a file",
     ],
   ]),
+  ...disabledGuards("src/host/backup/restore/situation.ts", IDENTITIES, [
+    [
+      "a store with keys of its own gets the saved users unasked",
+      "if (!present.keys.every(({ accessKey }) => savedKeys.has(accessKey)))",
+      "if (false)",
+      "a key of its own",
+    ],
+  ]),
 ];

@@ -4,6 +4,7 @@ import { inflateRawSync } from "node:zlib";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
+import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { USERS } from "../../../../src/core/base/register-name.ts";
 import { USERS_ACCOUNT } from "../../../../src/core/cluster/accounts.ts";
 import { hasFeature } from "../../../../src/core/cluster/levels/features.ts";
@@ -13,6 +14,7 @@ import { SecurityMode } from "../../../../src/core/wire/messages.ts";
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import {
   createS3Key,
+  ensureUsersAccount,
   requireKeepsUserSecrets,
   requireUsersAccount,
   usersAccountKey,
@@ -153,4 +155,13 @@ test("users from the open time are in force only after exactly they were confirm
   await s3.client.setSecurity(SecurityMode.MIXED);
   await users.carryOverToOpen(async () => void (await s3.client.setSecurity(SecurityMode.OPEN)));
   expect((await asIfOpen.read()).users.users.get("bert").secretKey).toBe("berts-secret");
+});
+
+test("a failure to create the account of the users is reported, unless another admin has just created it", async () => {
+  const ensureWith = (code) => {
+    const addAccount = () => Promise.reject(new QdfsError(code, "injected"));
+    return ensureUsersAccount({ accounts: async () => [], requireFeature: async () => {}, addAccount }, runtime);
+  };
+  await expect(ensureWith("CLUSTER_UNREACHABLE")).rejects.toMatchObject({ code: "CLUSTER_UNREACHABLE" });
+  expect(await ensureWith("ALREADY_EXISTS")).toBe(true);
 });

@@ -4,6 +4,8 @@ import { claimOf, emptyRecord, provisionRegister, withClaims } from "../../../..
 import { addToGroup, addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
+import { situationOf } from "../../../../src/host/backup/restore/situation.ts";
+import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { replaceDeclared } from "../../../../src/host/backup/settings/declared-users.ts";
 import { planIdentities } from "../../../../src/host/backup/settings/identities.ts";
 import { restoreProvisionRecord } from "../../../../src/host/backup/settings/saved-record.ts";
@@ -98,4 +100,15 @@ test("a declared user that was put into a group here stays in it, so that it esc
   const rules = { mayYield: ({ kind }) => kind === "users", wasRemoved: () => false };
   const { users } = replaceDeclared(anna(OLD, addToGroup("limited", ["anna"])), anna(SAVED), rules, CONTEXT);
   expect(users.groups.get("limited").members).toEqual(["anna"]);
+});
+
+test.each([
+  ["gets the saved users if it has only a saved key", KEY.accessKey, true],
+  ["does not get the saved users if it has a key of its own", "own", false],
+])("an empty store that has taken over %s", async (_, accessKey, withUsers) => {
+  const { client, runtime, backup, until } = await openSite();
+  await until(recordAdoption(client));
+  const [saved, present] = [settingsWith(withKey()), settingsWith(withKey({ accessKey }))];
+  const source = { backup, generation: { clusterId: "lost", startedAtMs: NOW_MS } };
+  expect(await until(situationOf({ client, runtime, saved, present, provisioned: {} }, source, {}))).toMatchObject({ withUsers });
 });
