@@ -24,6 +24,13 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...disabledGuards("src/host/backup/restore/restore-files.ts", DAMAGE, [
+    ["a restore reports a failed repair as done", "if (damage !== undefined)", "if (false)", "still damaged"],
+    [
+      "a restore takes a failed check for a changed file",
+      'if (codeOf(error) !== "NOT_FOUND")',
+      "if (false)",
+      "cannot be checked",
+    ],
     ["a restore takes a failed write for damage", "if (!isDamage(error))", "if (!(error instanceof QdfsError))", "fails once"],
   ]),
   ...disabledGuards("src/host/backup/settings/bucket-access.ts", PROTECTION, [
@@ -44,6 +51,18 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...disabledGuards("src/host/backup/settings/restore-buckets.ts", PROTECTION, [
+    [
+      "a restored policy of the root key outlives that key",
+      'if (author.kind === "root" && rootKeys.length > 0)',
+      "if (false)",
+      "the newest root key",
+    ],
+    [
+      "a restored bucket promises encryption that is not enforced",
+      "if (created.some(({ settings }) => settings.encryption))",
+      "if (false)",
+      "promise encryption",
+    ],
     ["a restore revives the policy of a revoked key", 'if (author.kind === "revoked")', "if (false)", "a revoked key"],
   ]),
   ...disabledGuards("src/host/backup/settings/declared-users.ts", IDENTITIES, [
@@ -55,6 +74,7 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...disabledGuards("src/host/backup/settings/identities.ts", IDENTITIES, [
+    ["a restore forgets revoked sign-ins", "if (v.is(WithRevocations, saved.users))", "if (false)", "a revoked sign-in"],
     [
       "a restore adds keys that exist or have expired",
       "if ((key.untilMs !== 0 && key.untilMs < nowMs) || present.keys.some((other) => isSameKey(key, other)))",
@@ -89,5 +109,16 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
       "if (false)",
       "a key of its own",
     ],
+  ]),
+  ...disabledGuards("src/host/backup/restore/restore.ts", OVERWRITES, [
+    [
+      "a restore does not check a bucket that was saved as a plain directory",
+      "if (!names.has(name) &&",
+      "if (false &&",
+      "a plain directory",
+    ],
+  ]),
+  ...disabledGuards("src/host/backup/restore/restore-files.ts", OVERWRITES, [
+    ["a restore changes the past inside an open window", "if (!this.#closedWindows.has(name))", "if (false)", "the window"],
   ]),
 ];

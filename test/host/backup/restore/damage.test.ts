@@ -98,3 +98,21 @@ test("a pack that is cut short loses only its last file", async () => {
   expect(failures).toBe(1);
   expect(paths).toHaveLength(2);
 });
+
+test.each([
+  ["is damaged counts as repaired once it is readable", "CORRUPT", 1, { files: 1, failures: [] }],
+  ["is still damaged after its repair is a failure", "CORRUPT", Infinity, { files: 0, failures: ["CORRUPT"] }],
+  ["vanishes during its check is checked again", "NOT_FOUND", 1, { unchanged: 1, failures: [] }],
+  ["cannot be checked ends the restore with the real cause", "ACCESS_DENIED", Infinity, { code: "ACCESS_DENIED", failures: [] }],
+])("a stored file that %s", async (_, code, failingReads, expected) => {
+  const { client, runtime, backup, until, put, save, intercept } = await openSite();
+  await put("/a", "a");
+  const { generation } = await save();
+  let reads = 0;
+  intercept("get", (get, path, ...rest) => (path === "/a" && reads++ < failingReads ? failWith(code) : get(path, ...rest)));
+  const failures: string[] = [];
+  const events = { fail: (_name, error) => failures.push(error.code), warn() {} };
+  const restoring = restoreStore({ client, runtime, by: "" }, { backup, generation }, {}, events);
+  const outcome = await until(restoring).catch((error) => ({ code: error.code }));
+  expect({ ...outcome, failures }).toMatchObject(expected);
+});

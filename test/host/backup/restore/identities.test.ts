@@ -1,13 +1,14 @@
 /** Which keys and users a restore brings back, and which secrets it recognizes as revoked. */
 import { expect, test } from "bun:test";
 import { claimOf, emptyRecord, provisionRegister, withClaims } from "../../../../src/frontends/buckets/provision-record.ts";
+import { readUsers } from "../../../../src/frontends/iam/users/administration.ts";
 import { addToGroup, addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
 import { situationOf } from "../../../../src/host/backup/restore/situation.ts";
 import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { replaceDeclared } from "../../../../src/host/backup/settings/declared-users.ts";
-import { planIdentities } from "../../../../src/host/backup/settings/identities.ts";
+import { planIdentities, restoreIdentities } from "../../../../src/host/backup/settings/identities.ts";
 import { restoreProvisionRecord } from "../../../../src/host/backup/settings/saved-record.ts";
 import { UserHistory, withRestoredUsers } from "../../../../src/host/backup/settings/user-history.ts";
 import { openSite } from "../save/site.ts";
@@ -111,4 +112,13 @@ test.each([
   const [saved, present] = [settingsWith(withKey()), settingsWith(withKey({ accessKey }))];
   const source = { backup, generation: { clusterId: "lost", startedAtMs: NOW_MS } };
   expect(await until(situationOf({ client, runtime, saved, present, provisioned: {} }, source, {}))).toMatchObject({ withUsers });
+});
+
+test("a revoked sign-in stays revoked, even if the backup has no users", async () => {
+  const { client, runtime, until } = await openSite();
+  const admin = { client, runtime, by: "" };
+  const revocations = [{ name: "a-provider", atMs: Math.floor(client.timeMs()) }];
+  const saved = settingsWith({ extras: { revocations } });
+  await until(restoreIdentities(admin, saved, await planIdentities(admin, saved, settingsWith(), undefined)));
+  expect(await until(readUsers(client, runtime))).toMatchObject({ oidc: { revocations } });
 });

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { policyName } from "../../../../src/core/base/register-name.ts";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
+import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { restoreStore } from "../../../../src/host/backup/restore/restore.ts";
 import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { readStoreSettings } from "../../../../src/host/backup/settings/read-settings.ts";
@@ -19,16 +20,17 @@ const policyFor = (Action) =>
 const [SAVED_POLICY, OWN_POLICY, DECLARED_POLICY] = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"].map(policyFor);
 const POLICY = policyName("/docs");
 
-/** An empty store that has taken over, and the backup of another one, whose bucket "docs" has a quota and the file "a". */
-async function storeWithBackup({ settings = {}, policy = undefined } = {}) {
+/** An empty store, and the backup of another one, whose bucket "docs" has a quota and the file "a". */
+async function storeWithBackup({ settings = {}, policy = undefined, hasTakenOver = true } = {}) {
   const [old, site] = [await openSite(), await openSite()];
   for (const one of [old, site]) await one.until(one.client.requireFeature("bucketPolicies", "a bucket can have a policy"));
   await old.until(old.buckets.create("docs", "", false, { quotaBytes: 100, ...settings }));
   await old.put("/docs/a", "saved");
   if (policy !== undefined) await old.put(POLICY, policy);
-  const source = { backup: old.backup, generation: (await old.save()).generation };
+  const { generation } = await old.save();
+  const source = { backup: old.backup, generation: hasTakenOver ? generation : { ...generation, clusterId: "lost" } };
   const { client, runtime, buckets, until } = site;
-  await until(recordAdoption(client));
+  if (hasTakenOver) await until(recordAdoption(client));
   const events = { fail() {}, warn() {} };
   const textOf = (path) =>
     until(
@@ -144,4 +146,31 @@ test.each([
   await when(store, () => client.put(POLICY, Buffer.from(OWN_POLICY)));
   const restoring = restoreBuckets({ client, runtime, by: "" }, [plan], present);
   expect([await codeFrom(until(restoring)), await store.textOf(POLICY)]).toEqual([code, OWN_POLICY]);
+});
+
+test("the files of a plain directory are not restored into a public bucket of the same name", async () => {
+  const { client, runtime, backup, buckets, until, put, save } = await openSite();
+  await put("/docs/a", "private");
+  const source = { backup, generation: (await save()).generation };
+  await until(client.remove("/docs/a"));
+  const restore = () => until(restoreStore({ client, runtime, by: "" }, source, {}, { fail() {}, warn() {} }));
+  await until(buckets.create("other", "", false, { publicRead: true }));
+  expect(await restore()).toMatchObject({ files: 1 });
+  await until(client.remove("/docs/a"));
+  await until(buckets.create("docs", "", false, { publicRead: true }));
+  expect(await restore().catch(({ message }) => message)).toContain('"docs" lets anybody read');
+  expect(await codeFrom(until(client.read("/docs/a")))).toBe("NOT_FOUND");
+});
+
+test("the window of a bucket with --keep is closed while versions with old dates arrive", async () => {
+  const store = await storeWithBackup({ hasTakenOver: false });
+  await store.until(store.buckets.create("docs", "", false));
+  await store.put("/docs/own", "own");
+  await store.until(new Windows(store.client, store.runtime).setKeep("docs", 3_600_000, ""));
+  const { sinceMs } = (await store.settings()).keep;
+  const starts = [];
+  store.before("put", "/docs/a", async () => starts.push((await store.buckets.readSettings("docs")).keep.sinceMs));
+  expect(await store.restore()).toBeUndefined();
+  expect(starts).toStrictEqual([undefined]);
+  expect((await store.settings()).keep.sinceMs).toBeGreaterThan(sinceMs);
 });

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
 import { SecurityMode } from "../../../../src/core/wire/messages.ts";
+import { Policies } from "../../../../src/frontends/iam/policy/policies.ts";
 import { addUser, attachPolicies, putPolicy } from "../../../../src/frontends/iam/users/changes.ts";
 import { lostProtection } from "../../../../src/host/backup/restore/findings.ts";
 import { requiredDenies, weakerProtection } from "../../../../src/host/backup/settings/bucket-access.ts";
@@ -98,4 +99,21 @@ test.each([
   await until(restoreBuckets({ client, runtime, by: "" }, [plan], settingsWith()));
   const { settings } = await until(readStoreSettings(client, runtime, ["docs"]));
   expect(settings.buckets).toMatchObject([{ policy: { text: plan.policy.text, author: { kind } } }]);
+});
+
+test("a policy of the saved root key gets the newest root key as its author", async () => {
+  const { client, runtime, buckets, until } = await openSite();
+  await until(client.requireFeature("bucketPolicies", "a bucket can have a policy"));
+  const plan = { ...SHARED, isNew: true, settings: defaultSettings(0) };
+  const rootKeys = ["older", "newest"].map((name) => ({ name, accessKey: name }));
+  await until(restoreBuckets({ client, runtime, by: "" }, [plan], settingsWith({ rootKeys })));
+  expect(await until(new Policies(client, runtime, buckets).of("docs"))).toMatchObject({ author: { accessKey: "newest" } });
+});
+
+test("a restored bucket does not promise encryption while a DataNode is unencrypted", async () => {
+  const { client, runtime, buckets, until } = await openSite();
+  const plan = { name: "docs", isNew: true, settings: { ...defaultSettings(0), encryption: { hasBucketKey: false } } };
+  const failure = await until(restoreBuckets({ client, runtime, by: "" }, [plan], settingsWith())).catch((error) => error);
+  expect(failure).toMatchObject({ code: "WRONG_STATE", message: expect.stringContaining("encrypt") });
+  expect(await until(buckets.readSettings("docs"))).toBeUndefined();
 });
