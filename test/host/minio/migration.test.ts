@@ -129,7 +129,14 @@ test.if(LONG)("obstacles stop the move before anything is copied, and --leave-ou
 
   const before = Object.keys(hashesIn(minio.root));
   const removed = await new MinioVolume(minio.root, FLAGS).removeOriginals(s3.client, new Pace());
-  expect(removed).toEqual({ deletedObjects: 1, keptObjects: 3, withoutCopy: 0, fetched: 0, areRecordsKept: true });
+  expect(removed).toEqual({
+    deletedObjects: 1,
+    keptObjects: 3,
+    withoutCopy: 0,
+    notRedundant: 0,
+    fetched: 0,
+    areRecordsKept: true,
+  });
   expect(Object.keys(hashesIn(minio.root))).toEqual(before.filter((file) => !file.startsWith("photos/good/")));
 });
 

@@ -158,7 +158,7 @@ test("the files of a plain directory are not restored into a public bucket of th
   expect(await restore()).toMatchObject({ files: 1 });
   await until(client.remove("/docs/a"));
   await until(buckets.create("docs", "", false, { publicRead: true }));
-  expect(await restore().catch(({ message }) => message)).toContain('"docs" lets anybody read');
+  expect(await restore().then(JSON.stringify, String)).toContain('"docs" lets anybody read');
   expect(await codeFrom(until(client.read("/docs/a")))).toBe("NOT_FOUND");
 });
 
