@@ -133,6 +133,14 @@ test("a version is restored from another replica if the coordinator's database c
   expect(cluster.accepts.at(-1).content.toHex()).toBe(SMALL.toHex());
 });
 
+test("the error of an unreadable database is reported if no other replica has the content", async () => {
+  const { cluster, client, until } = await startCluster({ n: 1, w: 1, r: 1 });
+  using _ = spyOn(cluster.disk(1).store, "content").mockImplementation(() => {
+    throw new QdfsError("DATA_DIR_UNUSABLE", "the database is damaged");
+  });
+  expect(await codeFrom(until(client.restore(PATH, 1)))).toBe("DATA_DIR_UNUSABLE");
+});
+
 test("a copy waits for the format level with which chunks can have two owners", async () => {
   const { copy, second } = await startCluster({ upgrades: true });
   expect(await codeFrom(copy(second))).toBe("CONFIGURATION_STALE");

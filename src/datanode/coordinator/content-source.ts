@@ -1,7 +1,7 @@
 /** Finds the inline bytes that a proposal must contain: on this replica, or on the next one that holds them. */
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { ignoreFailure, isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
@@ -21,24 +21,21 @@ export class ContentSource {
 
   /**
    * The verified inline bytes of a version.
-   * @throws QdfsError QUORUM_UNAVAILABLE if no replica that answers holds an intact copy
+   * @throws QdfsError QUORUM_UNAVAILABLE if no replica that answers holds an intact copy, or this replica's read error
    */
   async inlineBytes(path: Path, configuration: Configuration, version: Version): Promise<Uint8Array> {
     if (version.sizeBytes === 0) return NO_BYTES;
-    const own = this.#readOwn(path, version);
-    if (own !== undefined && checksumOf(own) === version.checksum) return own;
-    const found = await this.fromOthers(path, configuration, version);
-    if ("error" in found) throw found.error;
-    return found.bytes;
-  }
-
-  /** Undefined if this replica lacks the bytes or cannot read them. The other replicas may still have them. */
-  #readOwn(path: Path, version: Version): Uint8Array | undefined {
+    let ownFailure: unknown;
     try {
-      return this.#replica.content(path, version.operation.random);
+      const own = this.#replica.content(path, version.operation.random);
+      if (own !== undefined && checksumOf(own) === version.checksum) return own;
     } catch (error) {
-      return ignoreFailure(error);
+      if (!isOperatingFailure(error)) throw error;
+      ownFailure = error;
     }
+    const found = await this.fromOthers(path, configuration, version);
+    if ("error" in found) throw ownFailure ?? found.error;
+    return found.bytes;
   }
 
   /**

@@ -4,7 +4,7 @@ import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/coordinator/content-source.ts", "test/datanode/coordinator.test.ts", [
     ["the coordinator proposes its own damaged bytes", "checksumOf(own) === version.checksum", "true", "does not spread"],
-    ["a local read error hides the intact replicas", "return ignoreFailure(error);", "throw error;", "cannot read it"],
+    ["a local read error hides the intact replicas", "ownFailure = error;", "throw error;", "cannot read it"],
     [
       "the coordinator takes damaged bytes from a peer",
       "checksumOf(fetched.content) === version.checksum",
