@@ -16,7 +16,12 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["content is lost although a replica has not answered", "lost &&= found.answered;", "", "only if intact"],
   ]),
   ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/coordinator.test.ts", [
-    ["versions are dropped without promises", 'prepared === "retry"', "false", "dropVersions begins again"],
+    [
+      "a refused drop of versions is reported as done",
+      'if (prepared === "retry") return "retry";',
+      'if (prepared === "retry") return [];',
+      "dropVersions begins again",
+    ],
     ["versions are dropped from an unchosen head", "!prepared.knownChosen", "false", "dropVersions settles"],
     ["a failed drop of versions is reported as done", 'proposed.kind === "chosen"', "true", "dropVersions reports"],
     ["a copy is made below its format level", '!hasFeature(map, "sharedChunks")', "false", "format level"],
@@ -24,13 +29,18 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/coordinator/file-change.ts", "test/datanode/coordinator.test.ts", [
     ["a put builds on an unchosen head", "!prepared.knownChosen", "false", "put settles"],
-    ["a put goes on without its own promise", "own === undefined", "false", "put begins again"],
+    [
+      "a put gives up without its own promise",
+      'if (own === undefined) return "retry";',
+      'if (own === undefined) throw new Error("refused");',
+      "put begins again",
+    ],
   ]),
   ...disabledGuards("src/datanode/coordinator/settler.ts", "test/datanode/coordinator.test.ts", [
     [
-      "a settle goes on without promises",
+      "a settle gives up when its ballot is refused",
       'if (prepared === "retry") return "retry"; if (prepared.knownChosen)',
-      "if (prepared.knownChosen)",
+      'if (prepared === "retry") throw new Error("refused"); if (prepared.knownChosen)',
       "settle begins again",
     ],
   ]),

@@ -28,7 +28,12 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...disabledGuards("src/host/provisioning/planned-access.ts", "test/host/provisioning/plan.test.ts", [
-    ["a file that closes a bucket hides what stays public", 'if (kind === "buckets")', "if (false)", "removes a public policy"],
+    [
+      "a file that closes a bucket hides what stays public",
+      'values.public === "none" || values.policy === null',
+      "false",
+      "removes a public policy",
+    ],
   ]),
   ...disabledGuards("src/cli/provisioning/at-start.ts", "test/cli/provisioning/prune.test.ts", [
     [
@@ -43,7 +48,12 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/host/provisioning/pruning.ts", "test/cli/provisioning/prune.test.ts", [
     ["pruning leaves the policy and the rules of a bucket", 'if (field !== "public")', "if (false)", "ends dropped rights"],
-    ["pruning leaves a service account enabled", 'if (entry?.kind === "service-accounts")', "if (false)", "ends dropped rights"],
+    [
+      "pruning leaves a service account enabled",
+      "entry.values.enabled ? { values: { enabled: false } } : {}",
+      "{}",
+      "ends dropped rights",
+    ],
     [
       "pruning frees the members of a group from its Deny",
       'if (field === "members" && denial)',
