@@ -274,6 +274,7 @@ function joinRequestOf(
     encrypted: dataDir.key !== undefined,
     mapGeneration: generationOf(map, followed),
     mapVersion: map?.version ?? 0,
+    mapStoreLevel: map?.storeLevel ?? 0,
     replicas: firstSets(map),
     life: followedIncarnation(map, followed),
     alone: dataDir.isAlone,

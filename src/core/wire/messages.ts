@@ -1888,6 +1888,8 @@ export interface JoinRequest {
   readonly tentative?: boolean;
   /** as in Node */
   readonly storeLevel?: number;
+  /** the store level of its map */
+  readonly mapStoreLevel?: number;
   /** as in Node */
   readonly encrypted?: boolean;
 }

@@ -11,7 +11,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { parseAddress } from "../../core/base/units.ts";
 import { weightOfSize } from "../../core/cluster/capacity/weights.ts";
 import { levelOf } from "../../core/cluster/levels/format-level.ts";
-import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import { storeLevelOf, withReportedLevel } from "../../core/cluster/levels/store-level.ts";
 import { isReplica, NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { isUntouched } from "../../core/cluster/map/snapshot.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
@@ -118,7 +118,9 @@ export class Admission {
       standing: member?.standing ?? Standing.MEMBER,
     };
     const node = this.#membership.joined(described, member);
-    return { map: { ...map, nodes: withNode(map, node), nextNode: Math.max(map.nextNode, number + 1) }, number };
+    const admitted = { ...map, nodes: withNode(map, node), nextNode: Math.max(map.nextNode, number + 1) };
+    // The first heartbeat would be too late: DataNodes that reject the map of a restore refuse each other's disks (P39).
+    return { map: withReportedLevel(admitted, request.mapStoreLevel), number };
   }
 }
 

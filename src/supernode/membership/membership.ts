@@ -14,7 +14,7 @@ import type { EventKind } from "../../core/cluster/health/event.ts";
 import { STATE_NAMES } from "../../core/cluster/health/state-names.ts";
 import { canRequireEncryption, withEncryption } from "../../core/cluster/levels/encryption.ts";
 import { levelOf } from "../../core/cluster/levels/format-level.ts";
-import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withStoreLevel } from "../../core/cluster/levels/store-level.ts";
+import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withReportedLevel } from "../../core/cluster/levels/store-level.ts";
 import { isNewerMap, NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { requireMember } from "../../core/cluster/membership/leave.ts";
@@ -191,15 +191,11 @@ export class Membership {
     this.#refusals.delete(number);
     this.#watch(node).heard(this.#runtime.clock.monotonicMs(), request);
     await this.#look([node]);
-    if (canRaiseStoreLevel(this.#maps.map, request.mapStoreLevel ?? 0)) await this.#regain(request.mapStoreLevel ?? 0);
+    if (canRaiseStoreLevel(this.#maps.map, request.mapStoreLevel ?? 0))
+      await this.#maps.change((latest) => ({ map: withReportedLevel(latest, request.mapStoreLevel) }));
     if (request.mapEncrypted && canRequireEncryption(this.#maps.map)) await this.#regainEncryption();
     const held = { ...map, generation: request.mapGeneration, version: request.mapVersion };
     return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.#heartbeatLoads() };
-  }
-
-  /** Restores the store level after a recovery or snapshot lost the map that raised it. DataNodes reject a lower level (P45). */
-  async #regain(level: number): Promise<void> {
-    await this.#maps.change((map) => ({ map: canRaiseStoreLevel(map, level) ? withStoreLevel(map, level) : map }));
   }
 
   /** Restores the requirement of encryption after a recovery or snapshot lost the map that made encryption permanent. */

@@ -66,6 +66,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     storeLevel: STORE_LEVEL,
     mapGeneration: generationOf(store.diskState.map, store.diskState.followed),
     mapVersion: store.diskState.map?.version ?? 0,
+    mapStoreLevel: store.diskState.map?.storeLevel ?? 0,
     life: followedIncarnation(store.diskState.map, store.diskState.followed),
     runs: incarnations,
     alone: false,

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { STORE_LEVEL, storeLevelOf, withStoreLevel } from "../../../src/core/cluster/levels/store-level.ts";
 import type { AnswerBody } from "../../../src/core/wire/messages.ts";
-import { heartbeat, refusal, ScriptedCluster } from "../../supernode/scripted-cluster.ts";
+import { heartbeat, joinRequest, refusal, ScriptedCluster } from "../../supernode/scripted-cluster.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -80,6 +80,18 @@ test("a SuperNode that has lost the level learns it from a DataNode, and says wh
   ]);
   await cluster.join(cluster.node(1));
   expect((await report()).map?.storeLevel).toBe(STORE_LEVEL);
+});
+
+test("a DataNode that joins with a higher level in its map is admitted with a map that it can adopt", async () => {
+  const cluster = await ScriptedCluster.of(3);
+  const levelAfterJoin = async (number, request) => {
+    const { map } = await cluster.until(cluster.superNode.join({ ...joinRequest(cluster.node(number)), ...request }));
+    return storeLevelOf(map);
+  };
+  expect(await levelAfterJoin(3, {})).toBe(0);
+  expect(await levelAfterJoin(1, { storeLevel: 0 })).toBe(0);
+  expect(await levelAfterJoin(3, { mapStoreLevel: 1 })).toBe(0); // dn-1 does not know the level yet
+  expect(await levelAfterJoin(1, { mapStoreLevel: 1 })).toBe(1);
 });
 
 test("the level waits for a member that is down, and then older DataNodes can neither join nor report", async () => {

@@ -275,6 +275,7 @@ test.each(LONG ? SEEDS.slice(0, 2) : [])(
       const safe = await restored.saveAndPutBack(isSetLater ? setCode : undefined);
       await restored.startSuperNode();
       await restored.startDataNodes();
+      expect(restored.ended).toEqual([]);
       while ((notAsWished(cluster) ?? unneededShard(cluster)) !== undefined) await restored.pause(1_000);
       expect(cluster.map.storage?.k).toBe(isSetLater ? undefined : CODE.k);
       const client = await restored.client();

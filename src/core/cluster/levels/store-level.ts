@@ -81,6 +81,14 @@ export function canRaiseStoreLevel(map: ClusterMap, level: number): boolean {
   return level > storeLevelOf(map) && level <= STORE_LEVEL && serversBelow(map, level).length === 0;
 }
 
+/**
+ * Restores the level that a DataNode reports for its own map, if all servers know it. A recovery or a snapshot can lose the map
+ * that raised the level, and DataNodes reject a lower one.
+ */
+export function withReportedLevel(map: ClusterMap, level = 0): ClusterMap {
+  return canRaiseStoreLevel(map, level) ? withStoreLevel(map, level) : map;
+}
+
 /** Refuses a server whose program knows levels up to `known`. The code is one that all releases know. Undefined: it may serve. */
 export function olderServerError(map: ClusterMap, server: string, known: number): QdfsError | undefined {
   if (known >= storeLevelOf(map)) return undefined;

@@ -3549,7 +3549,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0, encrypted: false };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0, mapStoreLevel: 0, encrypted: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3574,6 +3574,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 152: m.format = r.uint32(); break;
       case 160: m.tentative = r.bool(); break;
       case 176: m.storeLevel = r.uint32(); break;
+      case 192: m.mapStoreLevel = r.uint32(); break;
       case 184: m.encrypted = r.bool(); break;
       default: r.skip(tag);
     }
@@ -3604,6 +3605,7 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
   if (m.storeLevel != null) w.uint32(176).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(184).bool(m.encrypted);
+  if (m.mapStoreLevel != null) w.uint32(192).uint32(m.mapStoreLevel);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
