@@ -23,6 +23,8 @@ const DROPPED_ENTRY_BYTES = 512;
 /** The dropped versions that one request releases. */
 const RELEASED_MAX = 256;
 const READS_KNOWN_MAX = 16_384;
+/** A purge begins again if the cached settings of its bucket expire before the head is read. */
+const PURGE_TRIES_MAX = 2;
 
 const NOTHING: Reclaimed = { count: 0, afterMs: 0, owners: [] };
 
@@ -136,14 +138,20 @@ export class ReclaimService {
     return count;
   }
 
-  /** Drops an old version and the unlisted ones before it. If these stayed, a restore would bring back outdated content. */
-  async #purge({ path, version: number, random }: OldVersion): Promise<Reclaimed> {
+  /**
+   * Drops an old version and the unlisted ones before it. If these stayed, a restore would bring back outdated content.
+   * @throws QdfsError QUORUM_UNAVAILABLE without valid settings, because a count of 0 would get a newer version purged instead
+   */
+  async #purge(target: OldVersion, triesLeft = PURGE_TRIES_MAX): Promise<Reclaimed> {
+    const { path, version: number, random } = target;
     const { coordinator, exemptBuckets, noTrash, release } = this.#parts;
     if ((await exemptBuckets.periodsOf(path)) === undefined) return NOTHING;
     let versions: readonly Version[] = [];
     let isEmptied = false;
+    let lacksSettings = false;
     const choose = (head: Head): readonly Version[] => {
       const periods = exemptBuckets.knownPeriodsOf(path);
+      lacksSettings = periods === undefined;
       const purgeable = purgeableVersions(path, head, periods);
       const at = purgeable.findIndex(({ version, operation }) => version === number && operation.random === random);
       if (at === -1) return [];
@@ -154,6 +162,10 @@ export class ReclaimService {
       return purgeable.slice(at);
     };
     const dropped = await coordinator.dropVersions(path, choose, CONTROL_CALL_MS);
+    if (lacksSettings && dropped.length === 0) {
+      if (triesLeft > 1) return await this.#purge(target, triesLeft - 1);
+      throw new QdfsError("QUORUM_UNAVAILABLE", `the settings of the bucket of ${path} cannot be read in time`);
+    }
     const successorOf = (one: Version): Version => versions.findLast(({ version }) => version > one.version) ?? one;
     const delaysMs = await Promise.all(dropped.map((one) => this.#graceLeftMs(path, one, successorOf(one))));
     const afterMs = Math.ceil(Math.max(0, ...delaysMs)); // the versions may share chunks

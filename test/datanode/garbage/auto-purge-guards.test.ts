@@ -55,7 +55,7 @@ test("a bucket is protected as soon as it becomes the copy of a mirror", async (
 const UNREAD = async () => ({ reclaimed: { readAtMs: 0, unreadAfterMs: 1 } });
 
 /** Asks a coordinator to purge one of three versions of 100 MiB, which were written a minute ago. The file has two replicas. */
-function reclaim({ version = 1, random = "r", autoPurge = true, isExempt = false, otherReplica = UNREAD }) {
+function reclaim({ version = 1, random = "r", autoPurge = true, isExempt = false, otherReplica = UNREAD, known = () => [] }) {
   const runtime = new FakeRuntime();
   const large = { sizeBytes: 100 * MIB, extents: [{}], writtenAtMs: runtime.clock.wallMs() - MINUTE_MS };
   const head = headOf(...[3, 2, 1].map((number) => versionOf(number, large)));
@@ -63,7 +63,7 @@ function reclaim({ version = 1, random = "r", autoPurge = true, isExempt = false
     runtime,
     clusterTime: { passedMs: runtime.clock.wallMs },
     maps: { map: { policy: { autoPurge }, partitions: [] }, configurationOf: () => ({ sets: [{ nodes: [1, 2] }] }) },
-    exemptBuckets: { periodsOf: async () => (isExempt ? undefined : []), knownPeriodsOf: () => [] },
+    exemptBuckets: { periodsOf: async () => (isExempt ? undefined : []), knownPeriodsOf: known },
     coordinator: { dropVersions: async (_, choose) => choose(head) },
     peers: { doubtful: () => false, call: (node) => (node === 1 ? UNREAD() : otherReplica()) },
     release: { announceAfter: () => {} },
@@ -75,6 +75,11 @@ test("a coordinator purges only the requested version and older ones, and checks
   for (const request of [{ version: 3 }, { random: "another" }, { isExempt: true }])
     expect(await reclaim(request)).toMatchObject({ count: 0 });
   expect(await codeFrom(reclaim({ autoPurge: false }))).toBe("WRONG_STATE");
+});
+
+test("a purge reads expired settings again, and fails instead of passing over the version if they stay unknown", async () => {
+  expect(await reclaim({ known: mock(() => []).mockReturnValueOnce(undefined) })).toMatchObject({ count: 1 });
+  expect(await codeFrom(reclaim({ known: () => undefined }))).toBe("QUORUM_UNAVAILABLE");
 });
 
 test("purged chunks stay for downloads unless every replica knows that there are none", async () => {

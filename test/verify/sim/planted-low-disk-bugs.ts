@@ -18,6 +18,7 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ["another version with the same number gives way", "&& operation.random === random", "", "coordinator"],
     ["a version gives way for one that is gone", "if (at === -1) return [];", "", "coordinator"],
     ["newer versions give way with an old one", "slice(at)", "slice(0)", "coordinator"],
+    ["unknown settings let a newer file give way", "lacksSettings && dropped.length === 0", "false", "expired settings"],
     ["a delete marker gives way", "&& periods?.length === 0", "", "delete marker"],
     ["an old version that is read gets no grace", "mayBeRead ?", "false ?", "downloads"],
     [
