@@ -20,6 +20,10 @@ import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 /** The report that a node sends with every heartbeat. */
 export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "format" | "leaving">;
 
+/** Who may have a newer map while no leader answers. A peer may know of a SuperNode that was rebuilt elsewhere. */
+const MAP_SOURCES = ["peer", "standby"] as const;
+type MapSource = (typeof MAP_SOURCES)[number];
+
 /** Whether the SuperNode has permanently refused this node. In a secure cluster, a removed DataNode's key is simply unknown. */
 function isPermanentRefusal(error: QdfsError): boolean {
   return error.code === "DISK_REFUSED" || (error.code === "ACCESS_DENIED" && !isForeignServer(error));
@@ -38,7 +42,8 @@ export class Heartbeats {
   #lost = false;
   /** The codes of the failures that were logged since the last heartbeat that succeeded. */
   readonly #logged = new Set<string>();
-  #askingPeer = false;
+  /** The sources from which a map has been requested, and which have not answered yet. */
+  readonly #asking = new Set<MapSource>();
   /** The loads of the other nodes, from the last heartbeat. */
   loads: readonly NodeLoad[] = [];
   /** Whether the leader has said that the current rebalancing follows from a command (trash-first.ts). */
@@ -122,7 +127,7 @@ export class Heartbeats {
       if (!(error instanceof QdfsError)) throw error;
       if (isPermanentRefusal(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
-      if (this.#lost && !leaving) void this.#askPeer();
+      if (this.#lost && !leaving) for (const source of MAP_SOURCES) void this.#adoptMapOf(source);
       if (!this.#logged.has(error.code))
         this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(withOperatorAdvice(error)) });
       this.#logged.add(error.code);
@@ -173,18 +178,18 @@ export class Heartbeats {
     await this.#maps.adopt(reply.map);
   }
 
-  /** Another member may know of a SuperNode that was rebuilt elsewhere while this node was away. */
-  async #askPeer(): Promise<void> {
-    if (this.#askingPeer) return;
-    this.#askingPeer = true;
+  async #adoptMapOf(source: MapSource): Promise<void> {
+    if (this.#asking.has(source)) return;
+    this.#asking.add(source);
+    const { map: own, self } = this.#maps;
     try {
-      const map = await this.#supernodes.newerMap(this.#maps.map, this.#maps.self);
+      const map = await (source === "peer" ? this.#supernodes.newerMap(own, self) : this.#supernodes.mapOfStandby(own));
       if (map !== undefined) await this.#maps.adopt(map);
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("could not adopt the map of another member", { why: messageOf(error) });
     } finally {
-      this.#askingPeer = false;
+      this.#asking.delete(source);
     }
   }
 

@@ -35,6 +35,7 @@ export class SuperNodes {
   readonly #foreign = new Set<string>();
   #next: number;
   #peersAsked = 0;
+  #standbysAsked = 0;
   #hasAnswered = false;
 
   /**
@@ -159,8 +160,21 @@ export class SuperNodes {
     return found && isNewerMap(found, map) ? found : undefined;
   }
 
-  /** Asks another DataNode for its map. Undefined if it does not answer, or belongs to another cluster. */
-  async askMember(peer: Node, clusterId: string): Promise<MapReply | undefined> {
+  /**
+   * Asks one of several SuperNodes for its map, a different one each time. If the leader has died just after a change, only a
+   * standby may have the map that it gives to clients. A later generation is ignored, because it has to admit this node first.
+   */
+  async mapOfStandby({ clusterId, generation }: ClusterMap): Promise<ClusterMap | undefined> {
+    const addresses = this.#addresses();
+    const grpc = addresses[this.#standbysAsked % addresses.length];
+    if (grpc === undefined || addresses.length === 1) return undefined;
+    this.#standbysAsked += 1;
+    const found = (await this.askMember({ grpc }, clusterId))?.map;
+    return found?.generation === generation ? found : undefined;
+  }
+
+  /** Asks another server for its map. Undefined if it does not answer, or belongs to another cluster. */
+  async askMember(peer: Pick<Node, "grpc">, clusterId: string): Promise<MapReply | undefined> {
     const connection = this.#dialer.connect(peer.grpc);
     try {
       const reply = await connection.getMap();

@@ -9,7 +9,7 @@ import { quickMapDisk, ScriptedControl, testMap } from "../../client/fakes.ts";
 import { heartbeat, joinRequest } from "../../supernode/scripted-cluster.ts";
 
 /** A DataNode that is a member with an address of its own, and a SuperNode that records its Join requests. */
-function setUp(changes: Partial<JoinRequest>) {
+function setUp(changes: Partial<JoinRequest>, addresses = ["super:1"]) {
   const map = testMap();
   const [own] = map.nodes;
   if (own === undefined) throw new Error("the map has no nodes");
@@ -33,10 +33,10 @@ function setUp(changes: Partial<JoinRequest>) {
   const maps = new AdoptedMap(own.number, map, quickMapDisk(own.diskId));
   const joined = { ...joinRequest(own), http: own.http, ...changes };
   const runtime = new FakeRuntime(1);
-  const supernodes = new SuperNodes(runtime, control, ["super:1"], []);
+  const supernodes = new SuperNodes(runtime, control, addresses, []);
   const onRefused = (error: QdfsError) => superNode.refused.push(error.code);
   const beats = new Heartbeats(runtime, supernodes, maps, joined, () => heartbeat(own.number), onRefused);
-  return { superNode, beats, control, runtime };
+  return { superNode, beats, control, runtime, maps };
 }
 
 test("a DataNode reports its host once to a SuperNode that has returned and does not know it", async () => {
@@ -48,6 +48,19 @@ test("a DataNode reports its host once to a SuperNode that has returned and does
   superNode.isAway = false;
   for (let beat = 0; beat < 3; beat++) await beats.send(false);
   expect(superNode.joins.map(({ hostId }) => hostId)).toEqual(["host1"]);
+});
+
+test.each([
+  ["adopts a standby's newer map", {}, 1],
+  ["ignores a standby of a later generation", { generation: 9 }, 0],
+  ["ignores a standby of another cluster", { clusterId: "another" }, 0],
+])("without a leader, a DataNode %s", async (_, changes, gained) => {
+  const { superNode, beats, control, maps } = setUp({}, ["super:1", "standby:1"]);
+  const { map } = maps;
+  control.maps.set("standby:1", () => ({ ...map, version: map.version + 1, ...changes }));
+  superNode.isAway = true;
+  for (let beat = 0; beat < 5; beat++) await beats.send(false);
+  expect(maps.map.version).toBe(map.version + gained);
 });
 
 test("a DataNode joins again if the map lists another address for it", async () => {

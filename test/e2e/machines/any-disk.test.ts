@@ -69,6 +69,25 @@ withDisks(2, "an existing store changes only on request, and can step back", asy
   await store.expectReadable();
 });
 
+withDisks(2, "a SuperNode that has joined just before a crash lets its disk serve alone", async (store, { mount }) => {
+  const { machine } = store;
+  await store.create("--supernodes", "1");
+  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
+  await Bun.sleep(5_000);
+  await machine.stop();
+  const { child } = machine.start([...store.list, "--supernodes", "3"]);
+  await until(() => store.signal(USUAL[1], 0), "the second SuperNode starts");
+  // Neither the machine's record nor the map of the second DataNode will have it.
+  child.kill("SIGSTOP");
+  expect(store.signal("data2/dn1", "SIGSTOP")).toBe(true);
+  const identity = () => machine.shell(`cat ${mount}/${USUAL[1]}/identity.json || true`);
+  await until(async () => /"clusterId": "\w/.test(await identity()), "it has joined");
+  await machine.crash();
+  await store.takeAway(1);
+  await store.boot();
+  await store.expectReadable();
+});
+
 withDisks(3, "a replaced sole SuperNode does not acknowledge a revocation", async (store) => {
   const { machine } = store;
   await store.create("--supernodes", "1");

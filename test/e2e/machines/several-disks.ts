@@ -1,10 +1,13 @@
 /** One machine with several disks, which are real mounts, for the tests that take its disks away. */
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
+import { settlesWithin } from "../../../src/host/supervisor/time-limit.ts";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, StoredObjects } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, type TestNetwork } from "../machines.ts";
+
+const START_MS = 240_000;
 
 export class SeveralDisks {
   readonly machine: TestMachine;
@@ -32,6 +35,7 @@ export class SeveralDisks {
   async boot(...flags: string[]) {
     await this.machine.crash();
     const run = this.machine.start([...this.list, "--bucket", BUCKET, ...flags]);
+    if (!(await settlesWithin(START_MS, run.ready))) throw new Error(`the server has not started: ${run.log()}`);
     await run.ready;
     return run;
   }
@@ -55,8 +59,13 @@ export class SeveralDisks {
   async takeAway(...disks: number[]): Promise<void> {
     for (const disk of disks) {
       await this.#shell(`umount --lazy data${disk}`);
-      for (const pid of this.machine.pids()) killIfUsing(pid, `${this.#mount}/data${disk}/`);
+      this.signal(`data${disk}/`, "SIGKILL");
     }
+  }
+
+  /** Sends a signal to the servers whose directories begin like `path`, such as "data2/dn1". Returns false if none runs. */
+  signal(path: string, signal: NodeJS.Signals | 0): boolean {
+    return this.machine.pids().filter((pid) => signalIfUsing(pid, `${this.#mount}/${path}`, signal)).length > 0;
   }
 
   async nodeOn(disk: number): Promise<string> {
@@ -102,10 +111,10 @@ export class SeveralDisks {
   }
 }
 
-function killIfUsing(pid: number, path: string): void {
+function signalIfUsing(pid: number, path: string, signal: NodeJS.Signals | 0): boolean {
   try {
-    if (readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(`--data\0${path}`)) process.kill(pid, "SIGKILL");
+    return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(`--data\0${path}`) && process.kill(pid, signal);
   } catch {
-    // It has ended meanwhile.
+    return false; // It has ended meanwhile.
   }
 }

@@ -13,7 +13,7 @@ import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import type { WaitingLog } from "../waiting-log.ts";
-import { type Directory, storedMapOf } from "./directories.ts";
+import { type Directory, isMember, storedMapOf } from "./directories.ts";
 import { assignSlots, slotsInMap } from "./disk-plan.ts";
 import { ClusterFounder } from "./founding.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
@@ -140,7 +140,7 @@ export class EnteringMachine {
     if (record === undefined) return undefined;
     if (plan.step === "resume") say(`found the existing cluster ${record.clusterId} on the disks of this machine`);
     const token = parseToken(record.token);
-    const known = plan.step === "found" ? [] : token.addresses;
+    const known = plan.step === "found" ? [] : [...token.addresses, ...this.#furtherAddresses()];
     // After a rotation of the key file, the records must be sealed again.
     const revision = record.revision + (keyFiles?.old === undefined ? 0 : 1);
     const state = await MachineState.open({ ...record, revision }, disks);
@@ -156,6 +156,13 @@ export class EnteringMachine {
 
   stop(): Promise<void> {
     return this.#founding.stop();
+  }
+
+  /** The record lacks a further SuperNode that has joined just before a crash, although it may be the only one that is left. */
+  #furtherAddresses(): readonly string[] {
+    const { own, port } = this.#options;
+    const members = this.#directories.flatMap(({ further }) => further.filter(isMember));
+    return members.map(({ portOffset = 0 }) => formatAddress(own.name, port + portOffset));
   }
 
   async #recordFor(plan: Exclude<StartPlan, { step: "wait" }>, answers: Answers): Promise<MachineRecord | undefined> {
