@@ -119,3 +119,15 @@ test.each([
   expect(await codeFrom(cluster.until(put))).toBe(code);
   expect(clock.monotonicMs() - beganMs).toBeCloseTo(1_000, -2);
 });
+
+test("a read that runs out of time does not blame the replica that answers", async () => {
+  const { cluster, client } = await made();
+  crash(cluster, [1, 2]);
+  cluster.network.link("mount", "dn-3").delayMs = () => 5;
+  cluster.runtime.advance(100);
+  const reads = [500, 1_000, 2_000, 3_000].map((timeoutMs) => client.read("/a", { timeoutMs }).catch(({ message }) => message));
+  for (const message of await cluster.until(Promise.all(reads))) {
+    expect(message).toContain("read needs 2 of 3, got 1");
+    expect(message).not.toContain("dn-3");
+  }
+});

@@ -31,6 +31,9 @@ import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
 import { notArrived } from "./preconditions.ts";
 
+/** An attempt that fails this close to its deadline has run out of time. Timers may fire slightly early. */
+const DEADLINE_MARGIN_MS = 50;
+
 export interface ReadPorts {
   readonly holder: MapHolder;
   readonly peers: Peers;
@@ -72,6 +75,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
   const { clock, timers } = runtime;
   const startedMs = clock.monotonicMs();
   let limitMs = holder.retryTimeoutMs;
+  let failure: unknown;
   for (let tries = 0; ; tries += 1) {
     const configuration = holder.knownConfigurationOf(request.path) ?? (await holder.configurationOf(request.path));
     const budgetMs = tries === 0 ? request.budgetMs : Math.max(1, request.budgetMs - (clock.monotonicMs() - startedMs));
@@ -104,7 +108,10 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       // A read waits behind the commits of its file. If it times out although the replicas answer pings, their disks are slow.
       const hasTimedOut = Math.round(elapsedMs - (request.budgetMs - budgetMs)) >= QUORUM_TIMEOUT_MS;
       limitMs = hasTimedOut && areAlive(ports, configuration) ? request.budgetMs : holder.retryTimeoutMs;
-      if (code === undefined || elapsedMs >= Math.min(limitMs, request.budgetMs)) throw error;
+      // A retry that the deadline has cut short would blame healthy replicas, and hide why the earlier attempts have failed.
+      const isCutShort = code === "QUORUM_UNAVAILABLE" && elapsedMs > request.budgetMs - DEADLINE_MARGIN_MS;
+      if (!isCutShort || codeOf(failure) !== code) failure = error;
+      if (code === undefined || elapsedMs >= Math.min(limitMs, request.budgetMs)) throw failure;
       if (staleAt !== undefined) await holder.refresh(nodeOf(holder.map, staleAt).grpc);
       else if (code === "CONFIGURATION_STALE") await holder.refresh();
       else if (code === "QUORUM_UNAVAILABLE") void holder.refresh();
