@@ -4,9 +4,11 @@
  * QDFS_LONG=1 runs thirty variants from QDFS_SEED on. QDFS_VARIANT=N runs variant N alone, with the same mistake and the same
  * faults. The timing of the processes may differ.
  */
+import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { Exit } from "../../../src/core/base/errors.ts";
 import { putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
@@ -60,9 +62,9 @@ else {
   for (const [name, variant] of Object.entries(USUAL)) test.concurrent.if(LONG)(name, () => play(variant));
 }
 
-test.concurrent.if(LONG)(
-  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile",
-  async () => {
+test.concurrent.if(LONG).each(["was stopped", "was killed", "has lost its marks"])(
+  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile (its peer %s)",
+  async (ending) => {
     await using cluster = await startCluster();
     const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     const [disk, backup] = [join(cluster.dir, "dn1"), join(cluster.dir, "backup")];
@@ -73,18 +75,33 @@ test.concurrent.if(LONG)(
     first.signal("SIGCONT");
     for (const text of ["two", "three"]) await putText(cluster, "/f", text);
     await cluster.ok(["ls", "/"]);
-    await Promise.all([cluster.supernode, first, second].map((server) => server.stop()));
+    await Promise.all([cluster.supernode.stop(), first.stop(), second.stop(ending === "was killed" ? "SIGKILL" : "SIGTERM")]);
+    if (ending === "has lost its marks") {
+      using database = new Database(join(cluster.dir, "dn2", "node.db"));
+      database.run("DELETE FROM meta WHERE name = 'chosen'");
+    }
     rmSync(disk, { recursive: true });
     renameSync(backup, disk);
 
     // Nobody who knows better runs now.
     await Promise.all([first.start(), third.start()]);
-    for (let file = 0; file < 8; file += 1)
-      await cluster.ok(["put", "-", `/other-${file}`, "--supernode", third.ready.grpc], { stdin: "x" });
+    const others = Array.from({ length: 8 }, (_, index) => `/other-${index}`);
+    for (const path of others) await cluster.ok(["put", "-", path, "--supernode", third.ready.grpc], { stdin: "x" });
     await cluster.supernode.start();
     await until(() => !first.running, "the older disk is refused");
     expect(first.stderr()).toContain("put back to an older copy");
     await second.start();
+
+    // The history has forked. If a crash has lost the mark that "three" is chosen, the read needs both sides, which stay apart.
+    const read = await cluster.run(["cat", "/f"]);
+    if (ending !== "was stopped" && read.exit === Exit.UNAVAILABLE) expect(read.stderr).toContain("history has forked");
+    else expect([read.exit, read.stdout.toString()], read.stderr).toEqual([0, "three"]);
+
+    await Promise.all([cluster.supernode, second, third].map((server) => server.stop("SIGTERM")));
+    await cluster.supernode.start("--restored");
+    for (const node of cluster.nodes) await node.start();
+    await cluster.waitFor(({ state, rebalance }) => state === "ok" && rebalance === null, 180_000);
     expect(await textOf(cluster, "/f")).toBe("three");
+    for (const path of others) expect(await textOf(cluster, path)).toBe("x");
   },
 );
