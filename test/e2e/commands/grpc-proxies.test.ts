@@ -35,6 +35,9 @@ const traefik: Forwarder = (target, dir, port) => [
   PROXIES.traefik(manualBlock("yaml grpc").replace("127.0.0.1:7000", target), dir, port, "grpc"),
 ];
 
+/** Tracing delays each frame, as a busy machine does. Frames then overrun any window that the server narrows. */
+const slowTraefik: Forwarder = (...route) => traefik(...route).map((command) => ["env", "GODEBUG=http2debug=2", ...command]);
+
 const traefikTcp: Forwarder = (address, dir, port) => {
   const routers = { grpc: { rule: "HostSNI(`*`)", service: "grpc" } };
   const services = { grpc: { loadBalancer: { servers: [{ address }] } } };
@@ -59,6 +62,7 @@ const ROUTES: Readonly<Record<string, [name: string, files: number, forwarder: F
     ["nginx, which ends a connection after 1,000 calls", 1_100, nginx("")],
     ["nginx with a limit of 20 calls", 200, nginx("keepalive_requests 20;")],
     ["Traefik", 200, traefik],
+    ["a Traefik that writes slowly", 200, slowTraefik],
     ["ssh -N -L", 50, ssh],
   ],
   secure: [

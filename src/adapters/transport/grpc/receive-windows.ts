@@ -6,7 +6,7 @@
  * from it, and has reserved a window for each of its incomplete requests. When a request arrives for which there is no room, the
  * connection becomes narrow again. Until the client learns that, the window of the whole connection limits what it can send.
  */
-import type { Http2Server, Http2Session, Http2Stream } from "node:http2";
+import type { Http2Server, Http2Session, Http2Stream, IncomingHttpHeaders } from "node:http2";
 import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { MIB } from "../../../core/limits.ts";
 import { FILES_SERVICE } from "./files.ts";
@@ -29,8 +29,21 @@ export function widenUploadWindows(server: Http2Server, poolBytes: number = limi
   server.on("session", (session) => {
     const windows = new ConnectionWindows(session, pool);
     session.setLocalWindowSize(WINDOW_BYTES);
-    session.on("stream", (stream, headers) => windows.add(stream, String(headers[":path"]).startsWith(`/${FILES_SERVICE}/Put`)));
+    session.on("stream", (stream, headers) => windows.add(stream, isUpload(headers) && !mayOverrun(headers)));
   });
+}
+
+function isUpload(headers: IncomingHttpHeaders): boolean {
+  return String(headers[":path"]).startsWith(`/${FILES_SERVICE}/Put`);
+}
+
+/**
+ * Go's net/http can send one more frame of a wide window after it has acknowledged a narrow one. node:http2 then ends the
+ * connection with all its calls, so such a sender must stay narrow. A proxy such as Traefik passes on its client's user agent,
+ * and shows only in X-Forwarded-For. grpc-go has its own transport.
+ */
+function mayOverrun(headers: IncomingHttpHeaders): boolean {
+  return headers["x-forwarded-for"] !== undefined || /Go-http-client|grpc-go-connect/.test(headers["user-agent"] ?? "");
 }
 
 class ConnectionWindows {
@@ -47,7 +60,7 @@ class ConnectionWindows {
     this.#pool = pool;
   }
 
-  add(stream: Http2Stream, isUpload: boolean): void {
+  add(stream: Http2Stream, mayWiden: boolean): void {
     let readBytes = 0;
     const count = (bytes: Buffer): void => {
       readBytes += bytes.length;
@@ -62,7 +75,7 @@ class ConnectionWindows {
       this.#adjust();
     };
     stream.on("end", remove).on("close", remove);
-    if (isUpload) stream.on("data", count);
+    if (mayWiden) stream.on("data", count);
     this.#unreserved.add(stream);
     this.#adjust();
   }

@@ -33,9 +33,9 @@ function openSession(): ClientHttp2Session {
   return cleanup.adopt(connect(`http://127.0.0.1:${port}`, { maxSessionMemory: 1_000 }), (session) => session.destroy());
 }
 
-function upload(session: ClientHttp2Session, mode: "read" | "wait", sizeBytes: number): ClientHttp2Stream {
-  const stream = session.request({ ":method": "POST", ":path": "/qdfs.v1.Files/PutStream", mode }).on("error", () => {});
-  stream.write(CONTENT.subarray(0, sizeBytes));
+function upload(session: ClientHttp2Session, mode: "read" | "wait", sizeBytes: number, headers = {}): ClientHttp2Stream {
+  const stream = session.request({ ":method": "POST", ":path": "/qdfs.v1.Files/PutStream", mode, ...headers });
+  stream.on("error", () => {}).write(CONTENT.subarray(0, sizeBytes));
   return stream;
 }
 
@@ -54,6 +54,18 @@ test("uploads get wide windows while the budget lasts, and a lost connection giv
   await until(() => windowOf(sessions[2]) === WINDOW_BYTES);
   streams[1].end();
   await until(() => windowOf(sessions[1]) === 65_535);
+});
+
+test.each([
+  [{ "user-agent": "grpc-node-js/1.14.0", "x-forwarded-for": "192.0.2.1" }, 65_535],
+  [{ "user-agent": "Go-http-client/2.0" }, 65_535],
+  [{ "user-agent": "grpc-go-connect/1.18.1 (go1.24.0)" }, 65_535],
+  [{ "user-agent": "grpc-go/1.70.0" }, WINDOW_BYTES],
+])("a sender gets a wide window only if it can be narrowed again: %j", async (headers, windowBytes) => {
+  const session = openSession();
+  upload(session, "read", MIB, headers);
+  await until(() => readBytes === MIB);
+  expect(windowOf(session)).toBe(windowBytes);
 });
 
 test.each([400, 1_000])("calls that wait beside an upload of %d KiB take little memory, and nothing stalls", async (kib) => {
