@@ -4,7 +4,7 @@ import { LONG } from "../support/long.ts";
 import { compileAgainst, releasedInterfaces } from "./released-types.ts";
 
 /** The long tests also check all other releases. */
-const RECENT_RELEASE = "4a808ecf";
+const RECENT_RELEASE = "2f50978f";
 const checked = releasedInterfaces().filter(({ file }) => LONG || file.includes(RECENT_RELEASE));
 
 test.each(checked)("a program that implements or calls $name of $file compiles", (released) => {
