@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { mountAt } from "../../../src/adapters/runtime/mount-table.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, fails, isRunning, startCluster, textOf, until } from "../../support/harness.ts";

@@ -1,11 +1,11 @@
 /** The kernel's protocol without a kernel: requests are built by hand from linux/fuse.h, and replies are read the same way. */
 import { describe, expect, test } from "bun:test";
 import { constants } from "node:os";
+import { parseMountTable } from "../../../src/adapters/runtime/mount-table.ts";
 import { AssertionFailed } from "../../../src/core/base/errors.ts";
 import { MountError } from "../../../src/frontends/mount/errors.ts";
 import { requireFuse } from "../../../src/frontends/mount/fuse/attach.ts";
 import { Intake, LARGE_REQUESTS_MAX, REQUESTS_MAX } from "../../../src/frontends/mount/fuse/intake.ts";
-import { parseMountTable } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import { hasEndingSignal } from "../../../src/frontends/mount/fuse/processes.ts";
 import { encodeInvalidation } from "../../../src/frontends/mount/fuse/replies.ts";
 import { Op } from "../../../src/frontends/mount/fuse/requests.ts";

@@ -5,9 +5,9 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { mountAt } from "../../../src/adapters/runtime/mount-table.ts";
 import { messageOf } from "../../../src/core/base/errors.ts";
 import { requireFuse } from "../../../src/frontends/mount/fuse/attach.ts";
-import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import { Child } from "../../../src/host/supervisor/child.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";

@@ -1,12 +1,12 @@
 /** Mounts and unmounts. Root calls the kernel itself. Other users need `fusermount3`, which does it for them. */
 import { closeSync, existsSync, openSync } from "node:fs";
 import { statfs } from "node:fs/promises";
+import { mountAt } from "../../../adapters/runtime/mount-table.ts";
 import { realTimers } from "../../../adapters/runtime/runtime.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { MountFlag, mount, receiveDescriptor, socketPair, unmount } from "./libc.ts";
-import { mountAt } from "./mount-table.ts";
 import { TRANSFER_BYTES_MAX } from "./requests.ts";
 
 const DEVICE = "/dev/fuse";

@@ -5,10 +5,10 @@
 import { readlinkSync } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
 import { constants } from "node:os";
+import { type MountEntry, parseMountTable } from "../../../adapters/runtime/mount-table.ts";
 import { realTimers } from "../../../adapters/runtime/runtime.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { type ClosingDescriptor, UNKNOWN_PID } from "../types.ts";
-import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
 

@@ -8,6 +8,8 @@ export interface MountEntry {
   readonly point: string;
   readonly type: string;
   readonly source: string;
+  /** The options of the mount, followed by those of its file system. */
+  readonly options: readonly string[];
 }
 
 /** Parses /proc/PID/mountinfo. */
@@ -16,9 +18,10 @@ export function parseMountTable(text: string): readonly MountEntry[] {
     field.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
   return text.split("\n").flatMap((line) => {
     const fields = line.split(" ").map(unescaped);
-    const [id, , device = "", , point] = fields;
-    const [type = "", source = ""] = fields.slice(fields.indexOf("-", 6) + 1);
-    return point === undefined ? [] : { id: Number(id), device, point, type, source };
+    const [id, , device = "", , point, ofMount = ""] = fields;
+    const [type = "", source = "", ofSystem = ""] = fields.slice(fields.indexOf("-", 6) + 1);
+    const options = [...new Set(`${ofMount},${ofSystem}`.split(","))].filter((option) => option !== "");
+    return point === undefined ? [] : { id: Number(id), device, point, type, source, options };
   });
 }
 
