@@ -222,7 +222,30 @@ export interface DiskState {
   readonly clockSteps?: string | undefined;
 }
 
+/** The parts of a database: the files' records, the index of their paths, the chunk index with stripes and shards, and the rest. */
+export const DAMAGED_PARTS = ["records", "paths", "chunks", "tables"] as const;
+export type DamagedPart = (typeof DAMAGED_PARTS)[number];
+
+export interface Damage {
+  readonly part: DamagedPart;
+  /** An example of what is wrong, for people. */
+  readonly why: string;
+}
+
+/** Stands for a head that does not match its checksum. No release can decode it, so all of them prefer another replica's head. */
+export const DAMAGED_HEAD: Uint8Array = Uint8Array.of(0xff);
+
+/**
+ * A store never returns a record that it can tell is damaged. If only the head is wrong, readers get DAMAGED_HEAD with the true
+ * ballot. If the path or the ballot is wrong or unreadable, look-ups of that file throw DATA_DIR_UNUSABLE, and scans of the log or
+ * the rows leave it out. While `paths` is damaged, `pathsAfter` and look-ups that find nothing throw that error, too. Each read
+ * records the damage that it meets, so whoever relies on a complete scan must ask `damage` after it.
+ */
 export interface NodeStore {
+  /** The known damage, with at most one entry for each part. It survives a restart, and ends when it is repaired. Reads no disk. */
+  damage(): readonly Damage[];
+  /** Records damage that a caller has noticed. It ends when a whole later check of the database finds that part intact. */
+  reportDamage(part: DamagedPart, why: string): void;
   /**
    * A hint that `register` will be called, or `current` if `withContent` is true. Resolves when that call will probably not wait
    * for the disk. Returns undefined if there is nothing to wait for. Never fails.

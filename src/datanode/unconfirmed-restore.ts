@@ -6,7 +6,7 @@
 import { formatSnapshotTime } from "../core/cluster/map/snapshot.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { allChangesAfter } from "../core/store-page.ts";
-import { summarizeHead } from "../core/wire/head-summary.ts";
+import { readableHead } from "../core/wire/codec.ts";
 import type { ConfirmRestoreReply } from "../core/wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { Replica } from "./replica/replica.ts";
@@ -18,7 +18,7 @@ const NO_FILES = 1;
 /** When the newest file was written. Repairs also log older ones, so this looks at the last NEWEST_AMONG changes. */
 export function newestFileMs(store: NodeStore): number {
   const last = allChangesAfter(store, Math.max(0, store.sequence - NEWEST_AMONG));
-  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : summarizeHead(head).current.writtenAtMs)));
+  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : (readableHead(head)?.current.writtenAtMs ?? 0))));
 }
 
 /** Marks the database of a stopped DataNode, before the restore begins. */

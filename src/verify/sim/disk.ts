@@ -86,6 +86,8 @@ export class Disk {
 export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
   const { store } = disk;
   return {
+    damage: () => store.damage(),
+    reportDamage: (part, why) => store.reportDamage(part, why),
     prefetch: () => {
       if (disk.prefetchMsMax === 0 || proc.random.unit() < 0.5) return undefined;
       return new Promise((resolve) => proc.timers.after(proc.random.unit() * disk.prefetchMsMax, resolve));

@@ -7,6 +7,8 @@ import { xxHash32 } from "../../../core/base/xxhash.ts";
 import type {
   ChangePage,
   ChunkRow,
+  Damage,
+  DamagedPart,
   DiskState,
   Erasure,
   HeldFile,
@@ -81,7 +83,7 @@ const VACUUM_GAIN_BYTES_MIN = 4 * MIB;
 /** A running DataNode rewrites its database only if at most this much is in use, because it is blocked meanwhile. */
 const VACUUM_USED_BYTES_MAX = 64 * MIB;
 
-const DATABASE_OPTIONS: DatabaseOptions = {
+export const DATABASE_OPTIONS: DatabaseOptions = {
   synchronous: "NORMAL",
   pageBytes: LARGE_PAGE_BYTES,
   shrinks: true,
@@ -102,6 +104,7 @@ export class SqliteNodeStore implements NodeStore {
   readonly #tables: NodeTables;
   readonly #cache = new RegisterCache();
   readonly #prefetcher: PagePrefetcher;
+  readonly #reported = new Map<DamagedPart, Damage>();
   #totals: Totals;
   /** The count of the chunk index has advanced. The stored totals are still right for the part that they cover. */
   #hasUnsavedTotals = false;
@@ -357,6 +360,14 @@ export class SqliteNodeStore implements NodeStore {
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
     }
+  }
+
+  damage(): readonly Damage[] {
+    return [...this.#reported.values()];
+  }
+
+  reportDamage(part: DamagedPart, why: string): void {
+    this.#reported.set(part, { part, why });
   }
 
   unmarkedSequences(): readonly number[] {

@@ -13,6 +13,8 @@ import { withIncarnation } from "../../../core/cluster/map/lineage.ts";
 import type {
   ChangePage,
   ChunkRow,
+  Damage,
+  DamagedPart,
   DiskState,
   Erasure,
   HeldFile,
@@ -71,6 +73,7 @@ export class MemoryNodeStore implements NodeStore {
   readonly #stripes = new JournaledMap<ChunkId, StripeRow>();
   readonly #shards = new JournaledMap<ShardName, ShardRow>();
   readonly #hints = new JournaledMap<string, string>();
+  readonly #reported = new Map<DamagedPart, Damage>();
   readonly #tables = [
     this.rows,
     this.#chunks,
@@ -198,6 +201,16 @@ export class MemoryNodeStore implements NodeStore {
 
   content(path: Path, operationId: string): Uint8Array | undefined {
     return this.rows.find(path, operationId)?.content ?? undefined;
+  }
+
+  damage(): readonly Damage[] {
+    const path = this.#reported.has("records") ? undefined : this.rows.damagedPath();
+    const heads: Damage[] = path === undefined ? [] : [{ part: "records", why: `the head of ${path} is damaged` }];
+    return [...heads, ...this.#reported.values()];
+  }
+
+  reportDamage(part: DamagedPart, why: string): void {
+    this.#reported.set(part, { part, why });
   }
 
   unmarkedSequences(): readonly number[] {

@@ -1,7 +1,7 @@
 /** The rows and the change log of a node store in memory. Tests and the simulator can damage them, as a bad disk would. */
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import type { StoredChange, VersionBytes } from "../../../core/datanode-ports.ts";
+import { DAMAGED_HEAD, type StoredChange, type VersionBytes } from "../../../core/datanode-ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../../core/register/ballot.ts";
 import type { Ballot } from "../../../core/wire/messages.ts";
 import type { NewRow, RowTransaction } from "../commit-rules.ts";
@@ -9,6 +9,7 @@ import { JournaledMap } from "../journaled-map.ts";
 
 export interface MemoryRow extends NewRow {
   readonly sequence: number;
+  head: Uint8Array;
   content: Uint8Array | null;
   chosen: boolean;
 }
@@ -24,6 +25,8 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
   readonly #erased = new JournaledMap<Path, StoredChange>();
   /** Rows whose chosen mark would be lost in a crash. */
   #unsavedMarks: MemoryRow[] = [];
+  /** The files whose heads were ever damaged. */
+  #damaged = new Set<Path>();
 
   begin(): void {
     this.before = { sequence: this.sequence, accepted: new Map() };
@@ -46,6 +49,7 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
     const saved = (row: MemoryRow): MemoryRow => ({ ...row, chosen: row.chosen && !other.#unsavedMarks.includes(row) });
     this.#files.copyFrom(other.#files, (rows) => rows.map(saved));
     this.#erased.copyFrom(other.#erased);
+    this.#damaged = new Set(other.#damaged);
     this.sequence = other.sequence;
     this.#lowestSequence = other.#lowestSequence;
   }
@@ -150,6 +154,20 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
     if (row?.content?.[index] === undefined) return false;
     row.content = row.content.map((byte, at) => (at === index ? byte ^ 1 : byte));
     return true;
+  }
+
+  /** Damages the head of a file's accepted value, so that it does not match its checksum. Returns false if there is none. */
+  damageHead(path: Path): boolean {
+    const row = this.accepted(path);
+    if (row === undefined) return false;
+    row.head = DAMAGED_HEAD;
+    this.#damaged.add(path);
+    return true;
+  }
+
+  /** A file whose accepted value still has a damaged head. */
+  damagedPath(): Path | undefined {
+    return this.#damaged.values().find((path) => this.accepted(path)?.head === DAMAGED_HEAD);
   }
 
   /** Removes all rows of the last accept, as if it had never happened. The value before it shows again, if there is one. */
