@@ -7,6 +7,7 @@ import type { ConvertFns } from "bun:ffi";
 /** `read`, `recvmsg`, `preadv2` and `syscall` return 64 bits, but never more than fits into 32. */
 const SIGNATURES = {
   // Files
+  close: { args: ["i32"], returns: "i32" },
   fallocate: { args: ["i32", "i32", "i64", "i64"], returns: "i32" },
   fcntl: { args: ["i32", "i32", "i32"], returns: "i32" },
   inotify_add_watch: { args: ["i32", "ptr", "u32"], returns: "i32" },
@@ -34,6 +35,7 @@ const SIGNATURES = {
   socketpair: { args: ["i32", "i32", "i32", "ptr"], returns: "i32" },
   // The process
   __errno_location: { args: [], returns: "ptr" },
+  setenv: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   setsid: { args: [], returns: "i32" },
   /** These are the arguments of the system call `openat2`, for which the C library has no function. */
   syscall: { args: ["i64", "i64", "ptr", "ptr", "u64"], returns: "i32" },
@@ -60,5 +62,17 @@ export function tryLoadLibc<Name extends CallName>(names: readonly Name[]): Libc
     return loadLibc(names);
   } catch {
     return undefined;
+  }
+}
+
+/** Sets an environment variable for native addons, which do not see changes of `process.env`. Returns whether that worked. */
+export function setNativeVariable(name: string, value: string): boolean {
+  try {
+    const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
+    const library = process.platform === "darwin" ? "libSystem.B.dylib" : "libc.so.6";
+    const { setenv } = dlopen(library, { setenv: SIGNATURES.setenv }).symbols;
+    return setenv(Buffer.from(`${name}\0`), Buffer.from(`${value}\0`), 1) === 0;
+  } catch {
+    return false;
   }
 }

@@ -2,13 +2,13 @@
  * Runs long-lived processes without JavaScriptCore's last compiler tier (FTL). On the path of a put, its code is no faster than
  * that of the tier below. But compiling takes a quarter of all CPU of a cluster on two cores in its first minutes, and of a sync
  * of 10,000 unchanged files. S3 gateways keep that tier, and only get the setting of the memory allocator.
- * Commands that load a native addon also need ADDON_ENV.
+ * Commands that load a native addon also need `addonEnv`.
  *
  * The engine reads these settings only from its environment, before anything runs. So the process replaces itself once, before it
  * does anything else; this module is imported first. It keeps its process id, its signals and its three standard streams. Other
  * descriptors that it was started with would be closed, so it stays as it is if an argument or a variable names one.
  */
-import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments, threadPoolEnv } from "../../host/supervisor/own-program.ts";
+import { ALLOCATOR_ENV, addonEnv, engineEnv, programArguments, threadPoolEnv } from "../../host/supervisor/own-program.ts";
 
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 const GATEWAYS: readonly string[] = ["up", "server", "s3"];
@@ -18,8 +18,8 @@ const DESCRIPTOR_PATH = /\/(dev|proc\/\w+)\/fd\//;
 
 function missingSettings(verb = ""): Readonly<Record<string, string>> | undefined {
   if ("BUN_JSC_useFTLJIT" in process.env) return undefined;
-  if (WITHOUT_FTL.includes(verb)) return { ...ENGINE_ENV, ...threadPoolEnv() };
-  const wanted = { ...(GATEWAYS.includes(verb) && ALLOCATOR_ENV), ...(WITH_ADDONS.includes(verb) && ADDON_ENV) };
+  if (WITHOUT_FTL.includes(verb)) return { ...engineEnv(), ...threadPoolEnv() };
+  const wanted = { ...(GATEWAYS.includes(verb) && ALLOCATOR_ENV), ...(WITH_ADDONS.includes(verb) && addonEnv()) };
   return Object.keys(wanted).every((name) => name in process.env) ? undefined : wanted;
 }
 

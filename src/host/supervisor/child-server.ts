@@ -11,7 +11,7 @@ import { DRAIN_MS } from "../../core/limits.ts";
 import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
 import { PARENT_ENV, type ParentKind, type ReadyLine } from "./child-protocol.ts";
-import { ENGINE_ENV, programArguments, threadPoolEnv } from "./own-program.ts";
+import { engineEnv, programArguments, threadPoolEnv } from "./own-program.ts";
 import { settlesWithin } from "./time-limit.ts";
 
 /** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
@@ -107,7 +107,7 @@ export class ChildServer {
       endsWithInput: true,
       env: {
         ...process.env,
-        ...ENGINE_ENV,
+        ...engineEnv(),
         ...threadPoolEnv(),
         ...this.#options.env,
         [PARENT_ENV]: parent,

@@ -23,12 +23,28 @@ export function threadPoolEnv(): Readonly<Record<string, string>> {
 /**
  * Bun loads a native addon, such as SQLite, from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it
  * loads it from memory if it cannot write there, and programs may run from that file system. The executable's own path is always
- * such a place.
+ * such a place. A kernel before 3.17 has no files in memory, so it needs the usual temporary directory.
+ *
+ * The SQLite drivers accept URIs only with SQLITE_USE_URI, and read-only checks need them.
  */
-export const ADDON_ENV: Readonly<Record<string, string>> =
-  process.platform === "linux" ? { BUN_TMPDIR: process.env.BUN_TMPDIR ?? process.execPath } : {};
+export function addonEnv(): Readonly<Record<string, string>> {
+  const directory = process.env.BUN_TMPDIR ?? (hasMemoryFiles() ? process.execPath : undefined);
+  return { SQLITE_USE_URI: "1", ...(directory !== undefined && { BUN_TMPDIR: directory }) };
+}
 
-export const ENGINE_ENV = { BUN_JSC_useFTLJIT: "0", ...ALLOCATOR_ENV, ...ADDON_ENV } as const;
+/** The version of the kernel does not tell, because vendors add the call to older kernels, and sandboxes can forbid it. */
+function hasMemoryFiles(): boolean {
+  if (process.platform !== "linux") return false;
+  const { tryLoadLibc }: typeof import("../../adapters/runtime/libc.ts") = require("../../adapters/runtime/libc.ts");
+  const libc = tryLoadLibc(["memfd_create", "close"]);
+  const file = libc?.memfd_create(Buffer.from("qdfs\0"), 0);
+  if (file !== undefined && file >= 0) libc?.close(file);
+  return file !== -1;
+}
+
+export function engineEnv(): Readonly<Record<string, string>> {
+  return { BUN_JSC_useFTLJIT: "0", ...ALLOCATOR_ENV, ...addonEnv() };
+}
 
 /** Arguments between the executable and the command: none if compiled, else the engine's flags and the main file. */
 export function programArguments(): readonly string[] {

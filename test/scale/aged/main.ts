@@ -7,7 +7,7 @@ import { Exit, messageOf } from "../../../src/core/base/errors.ts";
 import { shareOf } from "../../../src/core/base/memory/memory-budget.ts";
 import { formatDuration, formatSize, parseDuration } from "../../../src/core/base/units.ts";
 import { availableMemory } from "../../../src/host/supervisor/machine-limits.ts";
-import { ENGINE_ENV } from "../../../src/host/supervisor/own-program.ts";
+import { engineEnv } from "../../../src/host/supervisor/own-program.ts";
 import { inScratch } from "../../../src/tools/bench/scratch.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { Job } from "./child.ts";
@@ -132,7 +132,7 @@ class Benchmark {
     const flags = profile ? ["--cpu-prof", `--cpu-prof-dir=${profile}`, `--cpu-prof-name=${name}-${job.lastRow}.cpuprofile`] : [];
     mkdirSync(job.directory);
     const command = [process.execPath, ...flags, join(import.meta.dir, "child.ts"), JSON.stringify(job)];
-    const child = Bun.spawn(command, { env: { ...process.env, ...ENGINE_ENV }, stderr: "inherit" });
+    const child = Bun.spawn(command, { env: { ...process.env, ...engineEnv() }, stderr: "inherit" });
     endWithThisProcess(child);
     const lines = (await new Response(child.stdout).text()).split("\n").filter(Boolean);
     const figures: Figures[] = lines.map((line) => JSON.parse(line));

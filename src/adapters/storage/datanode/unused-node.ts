@@ -1,7 +1,7 @@
 /** Looks into the database of a stopped DataNode, without changing it. */
 import { ACCESS_KEYS } from "../../../core/base/register-name.ts";
-import { type Connection, openConnection } from "../sqlite/driver.ts";
 import { lostItsLog } from "../sqlite/open-mark.ts";
+import { withReadOnly } from "../sqlite/read-only.ts";
 
 /** Finds a register that a start or a set-up script would not write again: all but buckets, policies, leases and the root key. */
 const FIND_USED = `
@@ -13,15 +13,11 @@ const FIND_USED = `
 
 /** Whether it holds at most empty buckets and the root key. False if that is unknown, as for an encrypted or locked database. */
 export function isUnusedNode(file: string): boolean {
-  // Opening the database would create a new log, and hide the loss from the DataNode.
+  // The lost log may have held objects.
   if (lostItsLog(file)) return false;
-  let connection: Connection | undefined;
   try {
-    connection = openConnection(file, { timeout: 0, readonly: true, fileMustExist: true }, undefined);
-    return connection.prepare(FIND_USED).get(ACCESS_KEYS) === undefined;
+    return withReadOnly(file, undefined, (connection) => connection.prepare(FIND_USED).get(ACCESS_KEYS) === undefined);
   } catch {
     return false;
-  } finally {
-    connection?.close();
   }
 }

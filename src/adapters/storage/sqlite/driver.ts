@@ -6,6 +6,7 @@
 
 import type BetterSqlite3 from "better-sqlite3";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { setNativeVariable } from "../../runtime/libc.ts";
 import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 
@@ -16,6 +17,8 @@ interface Options {
   readonly timeout?: number;
   readonly readonly?: boolean;
   readonly fileMustExist?: boolean;
+  /** The query of an SQLite URI, such as `immutable=1`. */
+  readonly parameters?: string;
 }
 
 type Driver<Opened> = new (source: string | Buffer, options?: Options) => Opened;
@@ -49,7 +52,8 @@ const RAW = Buffer.from("raw:");
  */
 export function openConnection(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {
   try {
-    return connect(source, options, key);
+    enableUris();
+    return connect(typeof source === "string" ? nameOf(source, options) : source, options, key);
   } catch (error) {
     if (systemCode(error) !== "ERR_DLOPEN_FAILED") throw error;
     const needs =
@@ -58,6 +62,20 @@ export function openConnection(source: string | Buffer, options: Options, key: S
         : "";
     throw new QdfsError("LOCAL_FILE", `this system cannot load SQLite: ${messageOf(error)}. ${needs}The data is not affected`);
   }
+}
+
+let hasUris = process.env.SQLITE_USE_URI === "1";
+
+/** Each driver reads this variable once, at its first connection. Servers usually start with it (own-program.ts). */
+function enableUris(): void {
+  hasUris ||= setNativeVariable("SQLITE_USE_URI", "1");
+}
+
+function nameOf(path: string, { parameters }: Options): string {
+  if (parameters === undefined) return path.startsWith("file:") ? `./${path}` : path;
+  if (!hasUris)
+    throw new QdfsError("LOCAL_FILE", "this system needs the environment variable SQLITE_USE_URI=1 to read a database");
+  return `file:${encodeURIComponent(path)}?${parameters}`;
 }
 
 function connect(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {

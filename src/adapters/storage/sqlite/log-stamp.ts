@@ -6,11 +6,12 @@
  * serial that was durable in the database file by then. So the serial in the database file alone always lies between the two
  * numbers that are read with the log. That also holds after a crash at any moment, and for releases that leave the stamp alone.
  */
-import { existsSync, linkSync, rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { logFileBytes } from "./copy-guard.ts";
-import { type Connection, openConnection } from "./driver.ts";
+import type { Connection } from "./driver.ts";
+import { type ReadOnlyOptions, withReadOnly } from "./read-only.ts";
 
 export interface LogStamp {
   readonly base: number;
@@ -33,68 +34,36 @@ export function readStamp(driver: Connection): LogStamp | undefined {
   return found ? { base: Number(found[1]), serial: Number(found[2]) } : undefined;
 }
 
-/**
- * Returns false unless both stamps can be read, and prove that the log is from another time. In that case it first calls `verify`
- * with a path at which the database has no log. This changes neither file.
- */
-export function hasMismatchedLog(path: string, key: SealingKey | undefined, verify: (alone: string) => void): boolean {
-  removeAlone(path);
-  const logged = logFileBytes(path) === 0 ? undefined : ifReadable(() => stampAt(path, key));
+/** Returns false unless both stamps can be read, and prove that the log is from another time. This changes neither file. */
+export function hasMismatchedLog(path: string, key: SealingKey | undefined): boolean {
+  removeOldLink(path);
+  const logged = logFileBytes(path) === 0 ? undefined : stampAt(path, key, { withoutLog: false });
   if (logged === undefined) return false;
-  try {
-    const stored = linkAndReadStamp(path, key);
-    if (stored === undefined || (logged.base <= stored.serial && stored.serial <= logged.serial)) return false;
-    verify(aloneOf(path));
-    return true;
-  } finally {
-    removeAlone(path);
-  }
+  const stored = stampWithoutLog(path, key);
+  return stored !== undefined && (stored.serial < logged.base || stored.serial > logged.serial);
 }
 
-/** The stamp in the database file alone. This creates no log under the database's name, which would hide the loss of one. */
+/** The stamp in the database file alone. This creates no log, which would hide the loss of one. */
 export function stampWithoutLog(path: string, key: SealingKey | undefined): LogStamp | undefined {
-  removeAlone(path);
-  try {
-    return linkAndReadStamp(path, key);
-  } finally {
-    removeAlone(path);
-  }
+  return stampAt(path, key, { withoutLog: true });
 }
 
-/** SQLite finds a log by the name of its database, so a hard link with this name has none. */
-const aloneOf = (path: string): string => `${path}-alone`;
-
-function linkAndReadStamp(path: string, key: SealingKey | undefined): LogStamp | undefined {
-  return ifReadable(() => {
-    linkSync(path, aloneOf(path));
-    return stampAt(aloneOf(path), key);
-  });
-}
-
-function removeAlone(path: string): void {
-  const alone = aloneOf(path);
-  for (const file of [`${alone}-wal`, `${alone}-shm`, alone]) if (existsSync(file)) rmSync(file);
+/** Releases before 0.9.0 read the database through a hard link, which they leave behind if they are killed. */
+function removeOldLink(path: string): void {
+  for (const file of [`${path}-alone-wal`, `${path}-alone-shm`, `${path}-alone`]) if (existsSync(file)) rmSync(file);
 }
 
 /** Errors are normal here: after a crash during a checkpoint, the database may be unreadable without its log. */
-function ifReadable(read: () => LogStamp | undefined): LogStamp | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (systemCode(error) === "") throw error;
-    return undefined;
-  }
-}
-
-function stampAt(path: string, key: SealingKey | undefined): LogStamp | undefined {
-  const hadIndex = existsSync(`${path}-shm`);
-  const driver = openConnection(path, { timeout: 0, readonly: true, fileMustExist: true }, key);
-  try {
+function stampAt(path: string, key: SealingKey | undefined, options: ReadOnlyOptions): LogStamp | undefined {
+  const read = (driver: Connection): LogStamp | undefined => {
     // With this setting, SQLite reads on if the database and the log disagree about the number of pages.
     driver.unsafeMode(true).pragma("writable_schema = ON");
     return readStamp(driver);
-  } finally {
-    driver.close();
-    if (!hadIndex) rmSync(`${path}-shm`, { force: true });
+  };
+  try {
+    return withReadOnly(path, key, read, options);
+  } catch (error) {
+    if (systemCode(error) === "") throw error;
+    return undefined;
   }
 }

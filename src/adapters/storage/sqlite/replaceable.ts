@@ -19,7 +19,6 @@ export function openReplaceable<Store>(path: string, open: () => Store): Store {
 export function deleteIfDamaged(path: string, key: SealingKey | undefined): void {
   try {
     if (existsSync(path)) inspectDatabase(path, true, key);
-    rmSync(`${path}-shm`, { force: true });
   } catch (error) {
     if (!isDamage(error)) throw error;
     deleteDatabase(path);

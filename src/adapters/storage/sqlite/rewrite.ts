@@ -2,14 +2,25 @@
  * Rewrites a database that no server uses, without its free pages. The copy is checked and flushed before one rename puts it in
  * the place of the original, so a crash at any moment leaves a complete database.
  */
-import { closeSync, existsSync, fchmodSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, statSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { dirname } from "node:path";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
-import { fileFailure } from "../files/file-failure.ts";
+import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
 
 export interface RewriteSizes {
@@ -32,9 +43,7 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
     if (dryRun) return { beforeBytes, afterBytes: usedBytes };
     const file = openSync(copy, "wx", 0o600);
     try {
-      const { mode, uid, gid } = statSync(path);
-      if (process.getuid?.() !== uid || uid === 0) fchownSync(file, uid, gid);
-      fchmodSync(file, mode & 0o777);
+      copyPermissions(path, file);
       withDatabase(path, options, (database) => database.vacuumInto(copy));
       inspectDatabase(copy, true, options.key);
       withDatabase(copy, options, () => undefined); // this turns its write-ahead log on
@@ -49,6 +58,30 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
   } catch (error) {
     removeUnfinishedRewrite(path);
     throw fileFailure(error, path);
+  }
+}
+
+/**
+ * Gives the copy the owner and the mode of the database. A volume may refuse that, because it maps all users to one or has no
+ * owners. The refusal is harmless unless it would take the database away from its owner.
+ */
+function copyPermissions(path: string, copy: number): void {
+  const { mode, uid, gid } = statSync(path);
+  const isWritableByAll = (): boolean => (fstatSync(copy).mode & 0o666) === 0o666;
+  unlessRefused(() => fchmodSync(copy, mode & 0o777));
+  unlessRefused(() => fchownSync(copy, uid, gid));
+  if (fstatSync(copy).uid === uid || isWritableByAll()) return;
+  throw new QdfsError("DATA_DIR_UNUSABLE", `${path} belongs to user ${uid}, who could not use a copy of it. It was not changed`, {
+    path,
+    hint: `run this command as user ${uid}`,
+  });
+}
+
+function unlessRefused(change: () => void): void {
+  try {
+    change();
+  } catch (error) {
+    if (!["EPERM", "EACCES", "EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"].includes(systemCode(error))) throw error;
   }
 }
 

@@ -17,6 +17,7 @@ import { MIB } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
@@ -24,6 +25,7 @@ import { type Connection, type DriverStatement, openConnection } from "./driver.
 import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
 import { OpenMark, unmarkOpen } from "./open-mark.ts";
 import { type PageFile, pageFileOf } from "./page-prefetcher.ts";
+import { type ReadOnlyOptions, withReadOnly } from "./read-only.ts";
 
 /** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
 export const WAL_CHECKPOINT_BYTES = 32 * MIB;
@@ -575,8 +577,8 @@ function closeDriver(driver: Connection, path: string): void {
  * @throws QdfsError DATA_DIR_UNUSABLE if the database is not usable without that log either. Nothing is changed then.
  */
 export function setAsideMismatchedLog(path: string, key: SealingKey | undefined, newest: number): string | undefined {
-  const verify = (alone: string): void => refuseNewerFormat(path, inspectDatabase(path, true, key, alone), newest);
-  if (!hasMismatchedLog(path, key, verify)) return undefined;
+  if (!hasMismatchedLog(path, key)) return undefined;
+  refuseNewerFormat(path, inspectDatabase(path, true, key, { withoutLog: true }), newest);
   const aside = `${path}-wal-set-aside`;
   unmarkOpen(path);
   renameSync(`${path}-wal`, aside);
@@ -621,15 +623,12 @@ function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMA
 }
 
 /**
- * Checks without writing whether a database is readable and intact, and which format it has. May leave `-wal` and `-shm` files,
- * which the caller removes. `link` is another name of the file, under which it is opened.
+ * Checks without writing whether a database is readable and intact, and which format it has.
  * @returns its format, 0 for an empty one
  * @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED
  */
-export function inspectDatabase(path: string, thorough: boolean, key?: SealingKey, link: string = path): number {
-  let driver: Connection | undefined;
-  try {
-    driver = openConnection(link, { timeout: 0, readonly: true, fileMustExist: true }, key);
+export function inspectDatabase(path: string, thorough: boolean, key?: SealingKey, options?: ReadOnlyOptions): number {
+  const inspect = (driver: Connection): number => {
     const format = userVersionOf(driver);
     driver.prepare("SELECT count(*) FROM sqlite_schema").get();
     if (thorough) {
@@ -637,10 +636,11 @@ export function inspectDatabase(path: string, thorough: boolean, key?: SealingKe
       if (verdict !== "ok") throw damaged(path, String(verdict));
     }
     return format;
+  };
+  try {
+    return withReadOnly(path, key, inspect, options);
   } catch (error) {
-    throw schemaFailure(error, path);
-  } finally {
-    driver?.close();
+    throw fileFailure(schemaFailure(error, path), path);
   }
 }
 

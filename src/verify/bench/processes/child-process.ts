@@ -4,7 +4,7 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import { parseFailureLine } from "../../../core/base/failure.ts";
 import type { Clock } from "../../../core/ports.ts";
 import { Child } from "../../../host/supervisor/child.ts";
-import { ENGINE_ENV, programArguments } from "../../../host/supervisor/own-program.ts";
+import { engineEnv, programArguments } from "../../../host/supervisor/own-program.ts";
 import type { FleetJob, LoadEnd, LoadProcess } from "../fleet.ts";
 import { LoadCounts } from "../load-counts.ts";
 import type { Emit } from "../meter.ts";
@@ -44,7 +44,7 @@ export class BenchChild implements LoadProcess {
     this.#options = options;
     this.#process = new Child([process.execPath, ...programArguments(), "bench", ...options.args, "--json"], {
       endsWithInput: true,
-      env: { ...process.env, ...ENGINE_ENV, [BENCH_CHILD_ENV]: "1" },
+      env: { ...process.env, ...engineEnv(), [BENCH_CHILD_ENV]: "1" },
       descriptor: options.record,
       stdout: (line) => this.#heard(parseChildMessage(line)),
       stderr: (line) => {

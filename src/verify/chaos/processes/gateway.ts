@@ -7,7 +7,7 @@ import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import { Connection, type ConnectionOptions } from "../../../frontends/s3-client/connection.ts";
 import { Child } from "../../../host/supervisor/child.ts";
 import { PARENT_ENV } from "../../../host/supervisor/child-protocol.ts";
-import { ENGINE_ENV, programArguments } from "../../../host/supervisor/own-program.ts";
+import { engineEnv, programArguments } from "../../../host/supervisor/own-program.ts";
 import { failureOfResponse, RemoteService } from "../../s3/remote-service.ts";
 import type { S3Request, S3Response, S3Service } from "../../s3/service.ts";
 
@@ -57,7 +57,7 @@ export class Gateway {
     const ready = Promise.withResolvers<URL>();
     const child = new Child([process.execPath, ...programArguments(), "s3", ...flags], {
       endsWithInput: true,
-      env: { ...Object.fromEntries(inherited), ...ENGINE_ENV, ...own },
+      env: { ...Object.fromEntries(inherited), ...engineEnv(), ...own },
       stdout: (line) => {
         const said = parseJson(line);
         if (typeof said === "object" && said !== null && "endpoint" in said) ready.resolve(new URL(String(said.endpoint)));
