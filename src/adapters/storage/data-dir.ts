@@ -18,6 +18,7 @@ import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, r
 import { dirname, join, resolve } from "node:path";
 import { adviseOnLock, adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { assert, codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
@@ -78,13 +79,8 @@ const IF_DAMAGED: Readonly<Record<ServerRole, string>> = {
   supernode: "The map can also be recovered from the DataNodes: see `qdfs help recovery`",
 };
 export const LOCK = "lock.db";
-/** What file systems, file servers and desktops put into an empty volume, and what keeps an empty directory in git. */
-const OF_THE_VOLUME = [
-  ...["lost+found", ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "System Volume Information", "$RECYCLE.BIN"],
-  ...[".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", "aquota.user", "aquota.group", ".gitkeep", ".keep"],
-];
-/** Entries that an empty data directory may contain: OF_THE_VOLUME, and the leftovers of an interrupted first start. */
-const IGNORED_ENTRIES = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
+/** The leftovers of an interrupted first start, which an empty data directory may contain. */
+const IGNORED_ENTRIES = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
 
 /**
  * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
@@ -229,7 +225,7 @@ function identityFor(path: string, role: ServerRole): Identity | undefined {
     if (identity.role !== role) throw unusable(path, `it belongs to a ${identity.role}, but this is a ${role}`);
     return identity;
   }
-  const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name));
+  const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name) && !isVolumeEntry(name));
   if (names.length === 0) return undefined;
   if (Object.values(DATABASE).some((name) => names.includes(name))) {
     throw unusable(

@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
+import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
@@ -182,7 +183,7 @@ export function bucketDirectories(dataDir: string): Record<"empty" | "filled", r
     const names = readdirSync(dataDir, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && isBucketName(entry.name) && !isServerDirectory(entry.name))
       .map(({ name }) => name);
-    const empty = names.filter((name) => readdirSync(join(dataDir, name)).length === 0);
+    const empty = names.filter((name) => readdirSync(join(dataDir, name)).every(isVolumeEntry));
     return { empty, filled: names.filter((name) => !empty.includes(name)) };
   } catch (error) {
     if (isMissing(error)) return { empty: [], filled: [] };

@@ -3,6 +3,7 @@ import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { systemCodeOf } from "../local/local-failure.ts";
+import { mayBeBucket } from "./directory.ts";
 import { isMinioVolume, SYSTEM } from "./migration-record.ts";
 
 /** Almost every path through a bucket ends at an object, so a short search is enough. */
@@ -24,7 +25,7 @@ export function hasMinioObjects(bucket: string): boolean {
 /** Call this before a new store begins in the directory. @throws QdfsError DATA_DIR_UNUSABLE */
 export function refuseBareObjects(path: string): void {
   if (isMinioVolume(path)) return;
-  const bucket = listDirectories(path).find(({ name }) => !name.startsWith(".") && hasMinioObjects(join(path, name)));
+  const bucket = listDirectories(path).find(({ name }) => mayBeBucket(name) && hasMinioObjects(join(path, name)));
   if (bucket === undefined) return;
   const message = `${join(path, bucket.name)} has objects of MinIO, but ${join(path, SYSTEM)} is missing. Nothing was changed`;
   const hint =

@@ -3,6 +3,8 @@ import { createHash } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
+import { isVolumeEntry } from "../../core/base/volume-entries.ts";
+import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import type { Drives } from "./drives.ts";
 import { SYSTEM } from "./migration-record.ts";
@@ -13,11 +15,16 @@ import { walkDrives, walkIfThere, XL_META } from "./walk.ts";
 export const IAM = `${SYSTEM}/config/iam`;
 export const SERVER_CONFIG = `${SYSTEM}/config/config.json`;
 
+/** Whether a directory at the top of a drive can be MinIO's. A NAS's recycle bin and snapshots hold only copies of objects. */
+export function mayBeBucket(name: string): boolean {
+  return isBucketName(name) || !(name.startsWith(".") || isVolumeEntry(name));
+}
+
 /** The directories and symbolic links that MinIO takes for buckets, sorted. @throws QdfsError LOCAL_FILE */
 export function bucketsIn(root: string): readonly { readonly name: string; readonly isLink: boolean }[] {
   try {
     return readdirSync(root, { withFileTypes: true })
-      .filter((entry) => !entry.name.startsWith(".") && entry.name !== "lost+found")
+      .filter(({ name }) => mayBeBucket(name))
       .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
       .map((entry) => ({ name: entry.name, isLink: entry.isSymbolicLink() }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -184,7 +184,7 @@ class MetadataPass {
     const refuse = (why: string) => void onObstacle({ kind: "bucket", name, why });
     if (isLink) return refuse("it is a symbolic link");
     if (!isBucketName(name)) {
-      // Other programs keep directories in a volume, too, such as `@eaDir` on a NAS.
+      // Other programs keep directories in a volume, too.
       const hasObjects = walkDrives(drives, name).some(({ kind }) => kind !== "stray");
       return hasObjects ? refuse("S3 does not allow this name for a bucket") : undefined;
     }

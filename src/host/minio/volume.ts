@@ -13,6 +13,7 @@ import { adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatMany } from "../../core/base/units.ts";
+import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { bucketsIn, bucketsOn, hasLostTimes, hasRunSince, isModifiedSince, lastRunMs } from "./directory.ts";
@@ -208,7 +209,7 @@ export class MinioVolume {
   newBuckets(): readonly string[] {
     const record = this.#done.get(this.root);
     if (record === undefined) return [];
-    const isEmpty = (name: string) => readdirSync(join(this.root, name)).length === 0;
+    const isEmpty = (name: string) => readdirSync(join(this.root, name)).every(isVolumeEntry);
     return bucketsIn(this.root)
       .filter(({ name, isLink }) => !isLink && isBucketName(name) && !record.buckets.includes(name) && isEmpty(name))
       .map(({ name }) => name);

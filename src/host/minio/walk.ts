@@ -1,9 +1,12 @@
 /** Finds the objects below one of MinIO's directories. An object is a directory with the file `xl.meta`. */
-import { type Dirent, readdirSync } from "node:fs";
+import { type Dirent, readdirSync, statSync } from "node:fs";
+import { basename } from "node:path";
 import { markerOf } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { systemCodeOf } from "../local/local-failure.ts";
 import { type Drives, driveAlone, hasQuorum } from "./drives.ts";
+import { SYSTEM } from "./migration-record.ts";
 import { asReadFailure, isAbsent, reasonOf } from "./unreadable.ts";
 
 export const XL_META = "xl.meta";
@@ -82,6 +85,22 @@ function* look(drives: Drives, path: string): Generator<FoundPath, { isObject: b
   return { isObject: isObject && why === undefined, subdirectories: [...subdirectories].filter((name) => !links.has(name)) };
 }
 
+/**
+ * Whether an unreadable directory inside a bucket is a NAS's own. Its name is not enough, because keys may contain such names. It
+ * must also be closed to everybody but root, on a drive that MinIO has written as another user.
+ */
+function isClosedNasFolder(root: string, path: string): boolean {
+  if (!isVolumeEntry(basename(path)) || !path.includes("/")) return false;
+  try {
+    const { uid, gid, mode } = statSync(`${root}/${path}`);
+    const minio = statSync(`${root}/${SYSTEM}/format.json`);
+    return uid === 0 && minio.uid !== 0 && (mode & (gid === minio.gid ? 0o044 : 0o004)) === 0;
+  } catch (error) {
+    if (systemCodeOf(error) === undefined) throw error;
+    return false;
+  }
+}
+
 /** Returns a reason if so many drives have failed that entries may be missing. */
 function readEntries({ roots, sets }: Drives, path: string, onEntry: (entry: Dirent) => void): string | undefined {
   const failedRoots: string[] = [];
@@ -92,6 +111,10 @@ function readEntries({ roots, sets }: Drives, path: string, onEntry: (entry: Dir
       for (const entry of readdirSync(`${root}/${path}`, { withFileTypes: true })) onEntry(entry);
       wasRead = true;
     } catch (error) {
+      if (systemCodeOf(error) === "EACCES" && isClosedNasFolder(root, path)) {
+        wasRead = true;
+        continue;
+      }
       const hasFailed = systemCodeOf(error) !== "ENOENT";
       if (hasFailed || why === undefined) why = reasonOf(asReadFailure(error, `${root}/${path}`));
       if (hasFailed) failedRoots.push(root);

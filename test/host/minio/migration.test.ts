@@ -282,8 +282,8 @@ test("a ZIP index, removed lifecycle rules and the directories of other programs
   minio.bucket("photos", { LifecycleConfigXML: `<LifecycleConfiguration>${updated}</LifecycleConfiguration>` });
   const internal = { "x-minio-internal-archive-type": "zip", "x-minio-internal-archive-info": "index" };
   minio.object("photos/a.zip", { body: "zip", internal });
-  mkdirSync(join(minio.root, "@eaDir"));
-  writeFileSync(join(minio.root, "@eaDir/index"), "");
+  mkdirSync(join(minio.root, "_thumbnails"));
+  writeFileSync(join(minio.root, "_thumbnails/index"), "");
   minio.object("Old_Name/a", { body: "a" });
   const obstacles = [];
   const survey = await new Move({

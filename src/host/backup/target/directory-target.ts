@@ -6,11 +6,10 @@ import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts
 import { NewFile } from "../../../adapters/storage/files/new-file.ts";
 import { QdfsError, withDetails } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
+import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
 import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
 import { assertDeletable, type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFile } from "./target.ts";
 
-/** The root of a newly formatted disk has this directory, which only root can read. */
-const LOST_AND_FOUND = "lost+found";
 /** Linux's numbers for ext4, XFS and Btrfs. */
 const DISK_FILE_SYSTEMS: readonly number[] = [0xef53, 0x58465342, 0x9123683e];
 
@@ -78,7 +77,7 @@ export class DirectoryTarget implements Target {
     const entries = await this.#at(folder, (path) => readdir(path).catch(ignoring("ENOENT")));
     for (const entry of entries ?? []) {
       const name = folder + entry;
-      if (name === LOST_AND_FOUND) continue;
+      if (isVolumeEntry(entry)) continue;
       const found = await this.#at(name, (path) => stat(path).catch(ignoring("ENOENT")));
       if (found?.isDirectory()) yield* this.list(`${name}/`);
       else if (found !== undefined) yield { name, sizeBytes: found.size, modifiedAtMs: found.mtimeMs };
