@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "The disk of {{ or $labels.server $labels.instance }} is full, so it refuses new data"
           description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
+      - alert: QdfsDatabaseDamaged
+        expr: qdfs_alarms{kind="damaged-database"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The database of {{ or $labels.server $labels.instance }} is damaged"
+          description: "Run: qdfs doctor"
       - alert: QdfsBrokenInto
         expr: qdfs_alarms{kind="forged"} > 0
         labels: { severity: critical }
@@ -153,7 +160,7 @@ groups:
           summary: "{{ or $labels.server $labels.instance }} is {{ $value }} changes behind, and does not catch up"
           description: "Run: qdfs doctor"
       - alert: QdfsAlarm
-        expr: qdfs_alarms{kind!~"disk-full|scrub-late|forged|clock|cluster-time"} > 0
+        expr: qdfs_alarms{kind!~"disk-full|damaged-database|scrub-late|forged|clock|cluster-time"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:

@@ -65,7 +65,13 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.chunks = chunks;
     this.stripes = this.#parts.stripes;
     const { bulk } = this.stripes;
-    this.bulk = { ...bulk, putChunk: (...put) => this.#parts.garbage.autoPurge.admit(put[0], () => bulk.putChunk(...put)) };
+    this.bulk = {
+      ...bulk,
+      putChunk: (chunk, owner, ...rest) => {
+        this.#parts.garbage.noteWrite(chunk, owner);
+        return this.#parts.garbage.autoPurge.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
+      },
+    };
     this.repairs = repairs;
     this.workers = this.#parts.workers;
     maps.watch((map, before) => {

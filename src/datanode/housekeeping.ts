@@ -14,6 +14,7 @@ import type { Workers } from "../core/workers/workers.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
+import { updateDamageAlarm } from "./health/database-damage.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
 import type { RepairSpace } from "./health/repair-space.ts";
@@ -158,6 +159,7 @@ export class Housekeeping {
       repairs.files.retryNow();
       repairs.missedChunks.roomIsBack();
     }
+    updateDamageAlarm(store, alarms, this.#parts.maps.map, this.#parts.maps.self);
     alarms.set("audit", audit?.trouble ?? "");
     const lapse = store.fileCopyLapse?.() ?? "";
     alarms.set("file-copy", this.#parts.maps.map.nodes.length === 1 ? lapse : ""); // only a single server can be copied that way

@@ -126,6 +126,8 @@ function sweeping(owned: Set<number>, beforeCommit = () => {}, afterCommit = () 
     workers: new Workers({ runtime }),
     maps: { map, self: 1, numberOfPartition: (partition) => (owned.has(partition) ? 1 : undefined) },
     store: {
+      damage: () => [],
+      register: () => ({}),
       pathsAfter: (after) => (after === "" ? rows.map(({ owner }) => owner) : []),
       chunksAfter,
       changesAfter: () => ({ changes: rows.map(({ owner }) => ({ path: `/new${owner}` })) }),

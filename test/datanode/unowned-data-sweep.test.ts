@@ -20,7 +20,12 @@ function droppedInSteps(full: boolean, steps: readonly (readonly string[])[]): R
     runtime,
     workers: new Workers({ runtime, hasClients: () => false, onFatal }),
     maps: { map, self: 1, numberOfPartition: (partition) => (isGone(partition) ? undefined : 1) },
-    store: { pathsAfter: (after) => ["/a", "/b", "/c", "/stays"].filter((path) => path > after), chunksAfter: () => [] },
+    store: {
+      pathsAfter: (after) => ["/a", "/b", "/c", "/stays"].filter((path) => path > after),
+      chunksAfter: () => [],
+      damage: () => [],
+      register: () => ({}),
+    },
     chunks: { drop: (_, write) => write() },
     replica: {
       readBetweenCommits: async (read) => read(),

@@ -21,6 +21,7 @@ tests:
       - { series: 'qdfs_alarms{instance="a",kind="disk-full"}', values: "1x120" }
       - { series: 'qdfs_alarms{instance="a",kind="divergent"}', values: "1x120" }
       - { series: 'qdfs_alarms{instance="b",kind="forged"}', values: "1x120" }
+      - { series: 'qdfs_alarms{instance="b",kind="damaged-database"}', values: "1x120" }
       - { series: 'qdfs_stored_files{instance="a"}', values: "1x120" }
       - { series: 'qdfs_node_up{node="dn-1"}', values: "1x120" }
       - { series: 'qdfs_node_up{node="dn-2"}', values: "0x120" }
@@ -113,6 +114,11 @@ tests:
             exp_annotations:
               summary: "The disk of a is full, so it refuses new data"
               description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
+      - alertname: QdfsDatabaseDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: b, kind: damaged-database }
+            exp_annotations: { summary: "The database of b is damaged", description: "Run: qdfs doctor" }
       - alertname: QdfsBrokenInto
         eval_time: 1m
         exp_alerts:

@@ -12,7 +12,7 @@ import type { ObservedMap } from "../cluster/health/health.ts";
 import { nodeOf } from "../cluster/map/map.ts";
 import { hostOf } from "../cluster/map/placement.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
-import { losesWrites, placeable, standingOf } from "../cluster/map/standing.ts";
+import { hasOnlyCopies, losesWrites, placeable, standingOf } from "../cluster/map/standing.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
 import { type Node, NodeState, Standing } from "../wire/messages.ts";
@@ -230,9 +230,28 @@ export function dyingDiskHints(map: ObservedMap, number: NodeNumber, condition: 
   return [replacement(nodeName(number), "only if its disk is dying, after you have mounted an empty one instead")];
 }
 
-/** How to give up a disk whose database stays unreadable. */
-export function lastResortHints(map: ObservedMap, number: NodeNumber): readonly string[] {
-  const remove = deadRemoval(number, "if it cannot be drained; stop it first, and keep its disk until this has finished");
-  const canRemove = map.policy.n > 1 && (!isListed(map) || canDrain(map, number));
-  return [...dyingDiskHints(map, number, "if the error stays"), ...(canRemove ? [remove] : [])];
+/** The way out for a database that stays damaged or unreadable. A drain is none, because it cannot copy what it cannot read. */
+export function lastResortHints(map: ObservedMap, number: NodeNumber, damaged: readonly NodeNumber[]): readonly string[] {
+  const condition = "if the alarm stays";
+  const directory = map.nodes.length === 1 ? directoryOf(map) : "DIR";
+  const salvage = (flags: readonly string[], why: string): string =>
+    line([
+      shellCommand`qdfs salvage ${[directory, ...flags]}`,
+      why,
+      "stop the server first",
+      directory === "DIR" && `DIR is the directory of ${nodeName(number)}`,
+    ]);
+  if (hasOnlyCopies(map, number)) return [salvage([], condition)];
+  const without = new Set([
+    number,
+    ...damaged,
+    ...map.nodes.flatMap((node) => (node.state === NodeState.DOWN ? node.number : [])),
+  ]);
+  if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
+    return [salvage(["--accept-loss"], `${condition}, and only if the other replicas are lost or damaged, too`)];
+  const keep = "keep the old disk until this has finished";
+  if (isListed(map))
+    return [replacement(nodeName(number), `${condition}, after you have mounted an empty disk instead; ${keep}`)];
+  const remove = deadRemoval(number, `${condition}; stop it first, and ${keep}`);
+  return canDrain(map, number) ? [remove] : [addition(map, condition), remove];
 }

@@ -128,6 +128,10 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
     fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],
   },
   unreadable: { severity: "critical", fix: rereadHints },
+  "damaged-database": {
+    severity: "critical",
+    fix: (node) => [shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can`],
+  },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
   forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # its keys are revoked, and it exits"] },
@@ -141,14 +145,19 @@ function rereadHints(node: string): readonly string[] {
   ];
 }
 
+function isAboutDatabase(kind: string): boolean {
+  return kind === "unreadable" || kind === "damaged-database";
+}
+
 /** An alarm of a kind that this version does not know is shown in its own words. */
-function alarmFinding({ map }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
+function alarmFinding({ map, status }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
   const { kind, count } = alarm;
   if (TOLD_ELSEWHERE.some((one) => one === kind)) return [];
   const told: Readonly<Record<string, Told>> = FIXES;
   const { severity, fix } = told[kind] ?? { severity: "warning", fix: () => [] };
   const known = Object.entries(ALARM_KINDS).find(([name]) => name === kind)?.[1] ?? kind;
   const what = `alarm for ${nodeName(node)}: ${known}`;
-  const lastResort = kind === "unreadable" ? lastResortHints(map, node) : [];
+  const damaged = status?.raised.flatMap((one) => (isAboutDatabase(one.alarm.kind) ? one.node : [])) ?? [];
+  const lastResort = isAboutDatabase(kind) ? lastResortHints(map, node, damaged) : [];
   return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: [...fix(nodeName(node)), ...lastResort] })];
 }

@@ -23,6 +23,7 @@ import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
+import { isDamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
@@ -456,6 +457,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     for (const chunk of chunks) {
       const isOwned = store.rowsOfChunk(chunk).length > 0;
       if ((isOwned && this.hasCopy(chunk)) || this.#arriving.has(chunk)) continue; // it is needed, or is being put again
+      if (isDamaged(store, "chunks")) return; // the index may hide an owner (P66)
       if (!isOwned) this.bad.giveUp(chunk);
       await files.remove(chunk).catch((error) => {
         runtime.log.warn("the file of a dropped chunk could not be deleted", { chunk, why: messageOf(error) });

@@ -6,16 +6,18 @@
  * the chunk's rows or its copy have changed meanwhile, or if this node has joined the chunk's partition anew.
  */
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
-import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
-import type { NodeStore, NodeWrites, StripeRow } from "../../core/datanode-ports.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { ChunkFiles, NodeStore, NodeWrites, StripeRow } from "../../core/datanode-ports.ts";
 import type { Needed, Needs, Stripe } from "../../core/wire/messages.ts";
-import { chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
+import { checksumOfShard, chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
+import { isDamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Holders } from "./shard-holders.ts";
 
 export interface StripeRecordsParts {
   readonly store: NodeStore;
+  readonly files: ChunkFiles;
   readonly replica: Replica;
   readonly maps: AdoptedMap;
   readonly holders: Holders;
@@ -142,6 +144,7 @@ export class StripeRecords {
         const chunk = chunkOfShard(shard);
         const holders = this.#holdersOf(shard);
         if (holders.includes(holder)) return [];
+        if (holders.length === 0 && this.#mayHaveLost(shard)) return [];
         const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
         // An unassigned shard is kept wherever it is, because its holder may only have been unreachable. No hint is sent when
         // that ends.
@@ -149,8 +152,21 @@ export class StripeRecords {
         unsure = true;
         return [];
       });
+      if (isDamaged(this.#parts.store, "chunks")) return { unneeded: [], unsure: true };
       return { unneeded, unsure };
     });
+  }
+
+  /**
+   * Whether the only record of a stripe may have lost this shard through damage that nobody has noticed (P66). A chunk with a row
+   * has a copy or a stripe, and a stripe with the shard's checksum should have its name, too.
+   */
+  #mayHaveLost(shard: ShardName): boolean {
+    const { files, maps, store } = this.#parts;
+    const chunk = chunkOfShard(shard);
+    if (replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))).length > 1) return false;
+    if (store.rowsOfChunk(chunk, 1).length === 0 || files.blob(chunk) !== undefined) return false;
+    return this.of(chunk)?.stripe.checksums.includes(checksumOfShard(shard)) ?? true;
   }
 
   /** The DataNodes that the stripe names for this shard. Shards with equal bytes have the same name, so there may be several. */

@@ -19,7 +19,8 @@
  *   would have refused b. So c's phase 1 ended after step 1, which is a contradiction. This needs the accept of b: two sets of R
  *   promises need not meet.
  *
- * No clock is involved.
+ * No clock is involved. The argument assumes intact databases, so rows that nothing has released are first checked against all
+ * heads (P66, unreleased-rows.ts).
  *
  * If W other stores confirm the chunk after step 1 here, a head may still name it although this copy is deleted. This copy never
  * counted, and by the same argument theirs stay. This store then fetches the chunk again, like any that it lacks. It happens only
@@ -35,7 +36,7 @@ import { inSlices } from "../../core/base/concurrency/slices.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
-import { isUpload } from "../../core/base/register-name.ts";
+import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
@@ -49,12 +50,15 @@ import { BATCH } from "../../core/workers/batches.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
+import { requireUndamaged } from "../health/database-damage.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import { type Collector, OrphanWatch, type OrphanWatchParts } from "./orphan-watch.ts";
 import { groupByOwner, HEAD_READS_AT_ONCE, type OwnedRows, rowsOfUploads, uploadOf } from "./owned-rows.ts";
 import { RecentPuts } from "./recent-puts.ts";
 import { type SuspectRows, SuspectScan } from "./suspect-scan.ts";
 import type { UnfinishedPuts } from "./unfinished-puts.ts";
+import { type SearchOutcomes, UnreleasedRows } from "./unreleased-rows.ts";
 
 /** The rows of one owner that a commit marks or deletes. Each may be on a page of its own, and counts as `ROW_WRITE_BYTES`. */
 const ROWS_PER_COMMIT = 256;
@@ -64,6 +68,7 @@ const MARKS_KEPT_MAX = 65_536;
 
 export interface ChunkCollectorParts extends OrphanWatchParts {
   readonly clusterTime: ClusterTime;
+  readonly chunkRepair: ChunkRepair;
   readonly peers: Peers;
   readonly coordinator: Coordinator;
   readonly unfinishedPuts: UnfinishedPuts;
@@ -87,6 +92,8 @@ export class ChunkCollector implements Collector {
   /** Bounds the bytes that concurrent collections write. A settle writes the whole head. */
   readonly #writeBytes = new Semaphore(BATCH.bytesMax);
   readonly #headBytes = new BoundedCache<Path, number>(MIB, (_, owner) => 64 + owner.length);
+  /** The puts whose chunks have come from a client, and not from repair, and that no coordinator has confirmed. */
+  readonly #unconfirmedWrites = new BoundedCache<string, null>(MIB, (_, key) => 64 + key.length);
   readonly recentPuts: RecentPuts;
   collectedCount = 0;
   collectedBytes = 0;
@@ -107,7 +114,13 @@ export class ChunkCollector implements Collector {
       if (this.recentPuts.of(keyFor(upload, path))?.stage === "uploading") this.watch.forget(path, upload);
       this.recentPuts.note(keyFor(upload, path), "confirmed");
       parts.unfinishedPuts.delete(upload);
+      this.#unconfirmedWrites.delete(keyFor(upload, path));
     });
+  }
+
+  /** Call this when a client sends a chunk. */
+  noteWrite(row: OwnedChunk): void {
+    this.#unconfirmedWrites.set(keyOf(row), null);
   }
 
   /** Scans the whole index for rows of wanted owners that may be garbage. `beforeRead` can delay the read of each head. */
@@ -180,9 +193,34 @@ export class ChunkCollector implements Collector {
     return (hasCopy ? sizeBytes : 0) + Math.round((shardBytesOf(stripe) * stripe.holders.length) / maps.map.policy.n);
   }
 
+  /** Begins a batch for `collectOrDefer`. The caller must flush it. */
+  newBatch(outcomes: SearchOutcomes): UnreleasedRows {
+    const quietMs = (row: ChunkRow): number => this.recentPuts.of(keyOf(row))?.quietMs ?? Number.POSITIVE_INFINITY;
+    return new UnreleasedRows({ ...this.#parts, worker: this.worker, quietMs }, outcomes);
+  }
+
+  /** Of rows that their owner's head does not name, collects the released ones, and adds the others to the batch (P66). */
+  async collectOrDefer({ owner, rows }: OwnedRows, head: Head, batch: UnreleasedRows): Promise<void> {
+    const [released, others]: [ChunkRow[], ChunkRow[]] = [[], []];
+    for await (const some of inSlices(this.#parts.runtime.timers, rows, ROWS_PER_COMMIT))
+      for (const row of some) (this.#isReleased(row, head) ? released : others).push(row);
+    await this.collect({ owner, rows: released });
+    await batch.add({ owner, rows: others }, head);
+  }
+
+  /** Whether an event explains why the head does not name the row: a dropped version, a failed put or the end of an upload. */
+  #isReleased(row: ChunkRow, { current }: Head): boolean {
+    if (this.watch.isReleased(row.owner, uploadOf(row))) return true;
+    if (!isUpload(row.owner))
+      return this.#unconfirmedWrites.get(keyOf(row)) !== undefined && this.recentPuts.of(keyOf(row))?.stage === "uploading";
+    // The tombstone of a completed upload may be erased already. Its file then has a row, which sorts first.
+    return current.version > 0 || this.#parts.store.rowsOfChunk(row.chunk, 1).some(({ owner }) => owner === fileOf(row.owner));
+  }
+
   /**
-   * Marks the rows for deletion, settles their owner once, and deletes the rows that it does not reference (P22).
-   * @throws QdfsError if the owner cannot be settled; the rows may then stay marked
+   * Marks the rows for deletion, settles their owner once, and deletes the rows that it does not reference (P22). They must
+   * have been released or searched for (P66).
+   * @throws QdfsError if the chunk index is damaged, or the owner cannot be settled; the rows may then stay marked
    */
   async collect({ owner, rows }: OwnedRows): Promise<void> {
     if (rows.length === 0) return;
@@ -190,6 +228,7 @@ export class ChunkCollector implements Collector {
       rows.every((row) => row.owner === owner),
       "rows are deleted only after their own owner is settled",
     );
+    requireUndamaged(this.#parts.store, "chunks");
     const uploads = new Set(rows.map(uploadOf));
     const writeBytes = (this.#headBytes.get(owner) ?? 0) + Math.min(rows.length, ROWS_PER_COMMIT) * ROW_WRITE_BYTES;
     await this.#withLocks(uploads, () => this.#writeBytes.run(() => this.#markAndDelete(owner, rows), writeBytes));

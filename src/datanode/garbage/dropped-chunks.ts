@@ -22,6 +22,7 @@ import { FILES_AT_ONCE, ownerBytesOf } from "./file-window.ts";
 import type { OwnedRows } from "./owned-rows.ts";
 import type { PurgeParts } from "./purge.ts";
 import type { RecentPut } from "./recent-puts.ts";
+import type { UnreleasedRows } from "./unreleased-rows.ts";
 
 /** Further uploads wait until these are collected, or for the regular rounds of the chunk collector. */
 const WATCHED_MAX = 16_384;
@@ -64,18 +65,29 @@ export class DroppedChunks {
   /** Goes through the chunk index once. What fails is left for the next scan. */
   async scan(worker: Worker, isFull: () => boolean): Promise<void> {
     const { orphans } = this.#parts;
+    const onKept = (error: unknown): void => worker.recordOrThrow(error);
+    const forEach = (
+      groups: Iterable<OwnedRows> | AsyncIterable<OwnedRows>,
+      work: (group: OwnedRows) => Promise<void>,
+    ): Promise<void> =>
+      inParallel(
+        groups,
+        FILES_AT_ONCE,
+        (group) => ownerBytesOf(this.#parts, group),
+        (group) => work(group).catch(onKept),
+      );
+    const batch = orphans.newBatch({ collect: (groups) => forEach(groups, (group) => orphans.collect(group)), onKept });
     const examine = async (suspect: OwnedRows): Promise<void> => {
       const { head, rows } = await orphans.unnamedIn(suspect);
       this.#isFull = isFull();
-      await this.examine({ ...suspect, rows }, head);
+      await this.examine({ ...suspect, rows }, head, batch);
     };
     this.beginScan({ isFull: isFull() });
-    await inParallel(
+    await forEach(
       orphans.suspects(() => true),
-      FILES_AT_ONCE,
-      (suspect) => ownerBytesOf(this.#parts, suspect),
-      (suspect) => examine(suspect).catch((error) => worker.recordOrThrow(error)),
+      examine,
     );
+    await batch.flush();
     for (const [key, { scan }] of this.#pending) if (scan < this.#scans) this.#pending.delete(key);
   }
 
@@ -104,10 +116,11 @@ export class DroppedChunks {
   }
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
-  async examine(unnamed: OwnedRows, head: Head): Promise<void> {
+  async examine(unnamed: OwnedRows, head: Head, batch: UnreleasedRows): Promise<void> {
     const due: Group[] = [];
     for (const group of groupsOf(unnamed)) if (await this.#slice.run(() => this.#isDue(group, head))) due.push(group);
-    if (due.length > 0) await this.#parts.orphans.collect({ ...unnamed, rows: due.flatMap(({ rows }) => rows) });
+    if (due.length > 0)
+      await this.#parts.orphans.collectOrDefer({ ...unnamed, rows: due.flatMap(({ rows }) => rows) }, head, batch);
   }
 
   #isDue(group: Group, head: Head): boolean {

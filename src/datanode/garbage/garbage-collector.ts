@@ -4,7 +4,7 @@
  * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
  * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
-import type { Path } from "../../core/base/ids.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
 import type { Garbage, Version } from "../../core/wire/messages.ts";
 import { BATCH } from "../../core/workers/batches.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
@@ -74,6 +74,11 @@ export class GarbageCollector {
     this.strays.worker.start();
     this.#lifecycle.worker.start();
     this.#trashIndex.worker.start();
+  }
+
+  /** Call this when a client sends a chunk. */
+  noteWrite(chunk: ChunkId, owner: Path): void {
+    this.#orphans.noteWrite({ chunk, owner });
   }
 
   report(): Garbage {

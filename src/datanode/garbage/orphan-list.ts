@@ -31,6 +31,8 @@ export interface Orphan {
   readonly examinedMs: number;
   /** Whether the head names none of the rows. */
   readonly isWhole: boolean;
+  /** Whether a coordinator has reported that it dropped a version with this upload (P66). */
+  readonly isReleased: boolean;
   /** The space that deleting the unnamed rows would free. */
   readonly chunks: number;
   readonly sizeBytes: number;
@@ -41,9 +43,13 @@ export const SUSPECTED: Orphan = {
   sinceMs: Number.POSITIVE_INFINITY,
   examinedMs: Number.NEGATIVE_INFINITY,
   isWhole: false,
+  isReleased: false,
   chunks: 0,
   sizeBytes: 0,
 };
+
+/** As SUSPECTED, after the report of a coordinator. */
+export const RELEASED: Orphan = { ...SUSPECTED, isReleased: true };
 
 export interface OwnedUploads {
   readonly owner: Path;
@@ -152,7 +158,7 @@ export class OrphanList {
   }
 
   #count(orphan: Orphan | undefined, sign: number): void {
-    if (orphan === undefined || orphan === SUSPECTED) return;
+    if (orphan === undefined || orphan === SUSPECTED || orphan === RELEASED) return;
     this.totals.uploads += sign;
     this.totals.chunks += sign * orphan.chunks;
     this.totals.sizeBytes += sign * orphan.sizeBytes;
@@ -196,17 +202,27 @@ export class OrphanList {
 
   #encode(orphan: Orphan): string {
     if (orphan === SUSPECTED) return "";
-    const { sinceMs, examinedMs, isWhole, chunks, sizeBytes } = orphan;
+    const { sinceMs, examinedMs, isWhole, isReleased, chunks, sizeBytes } = orphan;
     this.#processId ??= this.#worker.runtime.random.hex(12);
-    return [this.#processId, Math.ceil(sinceMs), Math.ceil(examinedMs), Number(isWhole), chunks, sizeBytes].join(" ");
+    if (orphan === RELEASED) return this.#processId;
+    return [
+      this.#processId,
+      Math.ceil(sinceMs),
+      Math.ceil(examinedMs),
+      Number(isWhole),
+      chunks,
+      sizeBytes,
+      Number(isReleased),
+    ].join(" ");
   }
 
   #decode(value: string): Orphan {
+    if (value === this.#processId) return RELEASED;
     const [processId, ...fields] = value.split(" ");
     const numbers = fields.map(Number).filter(Number.isFinite);
-    if (processId !== this.#processId || numbers.length !== 5) return SUSPECTED;
-    const [sinceMs = 0, examinedMs = 0, isWhole, chunks = 0, sizeBytes = 0] = numbers;
-    return { sinceMs, examinedMs, isWhole: isWhole === 1, chunks, sizeBytes };
+    if (processId !== this.#processId || numbers.length !== 6) return SUSPECTED;
+    const [sinceMs = 0, examinedMs = 0, isWhole, chunks = 0, sizeBytes = 0, isReleased] = numbers;
+    return { sinceMs, examinedMs, isWhole: isWhole === 1, isReleased: isReleased === 1, chunks, sizeBytes };
   }
 }
 

@@ -11,6 +11,7 @@ import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import type { Head } from "../../core/wire/messages.ts";
 import { Backlog } from "../../core/workers/backlog.ts";
 import { forEachInBatches } from "../../core/workers/batches.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
@@ -20,10 +21,11 @@ import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
-import { type Orphan, OrphanList, type OwnedUploads, SUSPECTED } from "./orphan-list.ts";
+import { type Orphan, OrphanList, type OwnedUploads, RELEASED, SUSPECTED } from "./orphan-list.ts";
 import { type OwnedRows, uploadOf } from "./owned-rows.ts";
 import { collectorShare, ROUND_INTERVAL_MS_MAX, roundIntervalMs } from "./scheduling.ts";
 import type { SuspectRows } from "./suspect-scan.ts";
+import type { SearchOutcomes, UnreleasedRows } from "./unreleased-rows.ts";
 
 /** The counts are not stored. So after a restart, the first round begins this soon, instead of after a whole interval. */
 const FIRST_ROUND_MS = 5_000;
@@ -53,7 +55,9 @@ export interface OrphanWatchParts {
 export interface Collector {
   scan(isWanted: (owner: Path) => boolean, beforeRead: () => Promise<void>): AsyncIterator<readonly SuspectRows[], undefined>;
   rowsOf(uploads: readonly string[], owner: Path): AsyncIterable<OwnedRows>;
-  unnamedRows(group: OwnedRows): Promise<readonly ChunkRow[]>;
+  unnamedIn(group: OwnedRows): Promise<{ readonly head: Head; readonly rows: readonly ChunkRow[] }>;
+  newBatch(outcomes: SearchOutcomes): UnreleasedRows;
+  collectOrDefer(group: OwnedRows, head: Head, batch: UnreleasedRows): Promise<void>;
   collect(group: OwnedRows): Promise<void>;
   spaceOf(row: ChunkRow): number;
 }
@@ -118,8 +122,14 @@ export class OrphanWatch {
       await this.worker.yieldIfDue();
       if (this.worker.isStopped) return;
       // An entry may be from the time when the version was being uploaded. Readers of the version must get the whole period.
-      if (this.#list.get(owner, upload)?.isWhole !== false) this.#list.set(owner, upload, SUSPECTED);
+      const known = this.#list.get(owner, upload);
+      this.#list.set(owner, upload, known?.isWhole !== false || known === SUSPECTED ? RELEASED : known);
     }
+  }
+
+  /** Whether this process has been told that the owner has dropped a version with this upload. */
+  isReleased(owner: Path, upload: string): boolean {
+    return this.#list.get(owner, upload)?.isReleased === true;
   }
 
   /** Stops watching an upload, because its put has made progress, or because its orphans have been collected. */
@@ -212,22 +222,29 @@ export class OrphanWatch {
   /** Resolves with false if some entries have to be tried again. */
   async #examineAll(isWanted: (orphan: Orphan) => boolean): Promise<boolean> {
     let isDone = true;
-    const examine = (entries: OwnedUploads): Promise<void> =>
-      this.#examine(entries).catch((error: unknown) => {
-        this.worker.recordOrThrow(error);
-        isDone = false;
-      });
+    const onKept = (error: unknown): void => {
+      this.worker.recordOrThrow(error);
+      isDone = false;
+    };
+    const collectOne = (group: OwnedRows): Promise<void> => this.#collector.collect(group).catch(onKept);
+    const batch = this.#collector.newBatch({
+      collect: (groups) => forEachInBatches(this.worker, groups, ({ rows }) => rows.length * UPLOAD_BYTES, collectOne),
+      onKept,
+    });
+    const examine = (entries: OwnedUploads): Promise<void> => this.#examine(entries, batch).catch(onKept);
     await forEachInBatches(this.worker, this.#list.byOwner(isWanted), ({ uploads }) => uploads.length * UPLOAD_BYTES, examine);
+    await batch.flush();
     await this.#list.flush();
     return isDone;
   }
 
   /** Compares these uploads with their owner's head, and collects those that are due with one settle. */
-  async #examine({ owner, uploads }: OwnedUploads): Promise<void> {
+  async #examine({ owner, uploads }: OwnedUploads, batch: UnreleasedRows): Promise<void> {
     const { chunks } = this.#parts;
     const withoutRows = new Set(uploads);
     for await (const group of this.#collector.rowsOf(uploads, owner)) {
-      const unnamed = new Set(await this.#collector.unnamedRows(group));
+      const found = await this.#collector.unnamedIn(group);
+      const unnamed = new Set(found.rows);
       await chunks.spare(group.rows.filter((row) => !unnamed.has(row)));
       const due: (readonly ChunkRow[])[] = [];
       for (const [upload, rows] of Map.groupBy(group.rows, uploadOf)) {
@@ -236,7 +253,7 @@ export class OrphanWatch {
         const isWhole = orphans.length === rows.length;
         if (await this.worker.slice.run(() => this.#update(upload, { owner, rows: orphans }, isWhole))) due.push(orphans);
       }
-      await this.#collector.collect({ owner, rows: due.flat() });
+      await this.#collector.collectOrDefer({ owner, rows: due.flat() }, found.head, batch);
     }
     for (const upload of withoutRows) await this.worker.slice.run(() => this.forget(owner, upload));
     this.worker.advance(uploads.length);
@@ -252,7 +269,7 @@ export class OrphanWatch {
     const sizeBytes = freed.reduce((sum, row) => sum + this.#collector.spaceOf(row), 0);
     const examinedMs = this.#nowMs;
     const sinceMs = Math.min(before.sinceMs, examinedMs);
-    this.#list.set(owner, upload, { sinceMs, examinedMs, isWhole, chunks: freed.length, sizeBytes });
+    this.#list.set(owner, upload, { ...before, sinceMs, examinedMs, isWhole, chunks: freed.length, sizeBytes });
     // Rows that were marked for deletion before a restart have already waited long enough.
     return rows.every((row) => this.#parts.chunks.isDoomed(row));
   }

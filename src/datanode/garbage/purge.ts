@@ -28,10 +28,11 @@ import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group, groupsOf } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
 import { FILES_AT_ONCE, headBytesOf, ownerBytesOf } from "./file-window.ts";
-import type { OwnedRows } from "./owned-rows.ts";
+import { type OwnedRows, uploadOf } from "./owned-rows.ts";
 import { purgeCandidates } from "./purge-scan.ts";
 import { ACCEPT_MS, type RecentPut } from "./recent-puts.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
+import type { UnreleasedRows } from "./unreleased-rows.ts";
 
 export interface PurgeParts extends ChunkCollectorParts {
   readonly orphans: ChunkCollector;
@@ -181,17 +182,35 @@ export class Purge {
   // ----------------------------------------------------------------------------------------------------------- chunks
 
   async chunks(): Promise<void> {
-    const groups = this.#parts.orphans.suspects((owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
-    await this.#each(
-      groups,
-      ({ owner }) => owner,
-      (group) => this.#collect(group, { whileProposing: "wait" }),
-      (group) => ownerBytesOf(this.#parts, group),
-    );
+    const { orphans } = this.#parts;
+    const forEach = (
+      groups: Iterable<OwnedRows> | AsyncIterable<OwnedRows>,
+      work: (group: OwnedRows) => Promise<void>,
+    ): Promise<void> =>
+      this.#each(
+        groups,
+        ({ owner }) => owner,
+        work,
+        (group) => ownerBytesOf(this.#parts, group),
+      );
+    const batch = orphans.newBatch({
+      collect: (groups) => forEach(groups, (group) => orphans.collect(group)),
+      onKept: (error) => {
+        this.counts.failures += 1;
+        this.#explain(`some unreferenced chunks are kept, because a file might still need them: ${messageOf(error)}`);
+      },
+    });
+    const groups = orphans.suspects((owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
+    await forEach(groups, (group) => this.#collect(group, batch, { whileProposing: "wait" }));
+    if (!this.#isStopped()) await batch.flush();
   }
 
-  async #collect(group: OwnedRows, { whileProposing }: { readonly whileProposing: "wait" | "skip" }): Promise<void> {
-    const { orphans, maps, runtime } = this.#parts;
+  async #collect(
+    group: OwnedRows,
+    batch: UnreleasedRows,
+    { whileProposing }: { readonly whileProposing: "wait" | "skip" },
+  ): Promise<void> {
+    const { orphans, maps, release, runtime } = this.#parts;
     const { dryRun } = this.#scope;
     const { owner } = group;
     const { head, rows } = await orphans.unnamedIn(group);
@@ -210,10 +229,15 @@ export class Purge {
       }
     }
     if (dryRun) return;
-    await orphans.collect({ owner, rows: due.flatMap((upload) => upload.rows) });
+    const { released = [], others = [] } = Object.groupBy(
+      due.flatMap((upload) => upload.rows),
+      (row) => (release.isScheduled(fileOf(owner), uploadOf(row)) ? "released" : "others"),
+    );
+    await orphans.collect({ owner, rows: released });
+    await orphans.collectOrDefer({ owner, rows: others }, head, batch);
     if (proposed.length === 0 || whileProposing === "skip") return;
     await sleep(runtime.timers, waitMs);
-    await this.#collect({ owner, rows: proposed.flatMap((upload) => upload.rows) }, { whileProposing: "skip" });
+    await this.#collect({ owner, rows: proposed.flatMap((upload) => upload.rows) }, batch, { whileProposing: "skip" });
   }
 
   // ------------------------------------------------------------------------------------------------------- tombstones
@@ -304,7 +328,7 @@ export class Purge {
 
   /** A failure is counted, and does not stop the rest. */
   async #each<Item>(
-    items: AsyncIterable<Item>,
+    items: Iterable<Item> | AsyncIterable<Item>,
     nameOf: (item: Item) => Path,
     work: (item: Item) => Promise<void>,
     bytesOf: (item: Item) => number,
@@ -321,7 +345,7 @@ export class Purge {
     await inParallel(this.#untilStopped(items), FILES_AT_ONCE, bytesOf, attempt);
   }
 
-  async *#untilStopped<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item, undefined> {
+  async *#untilStopped<Item>(items: Iterable<Item> | AsyncIterable<Item>): AsyncGenerator<Item, undefined> {
     for await (const item of items) {
       await this.#slice.yieldIfDue();
       if (this.#isStopped()) return;

@@ -6,7 +6,7 @@
  * A file is a suspect until it has lacked a row for the policy's orphan age. Then:
  * * A shard gets its row back. The shard collector deletes it if no replica needs it (P42).
  * * For chunks, every DataNode searches all its heads (head-search.ts). A chunk gets a row back for each head that names it. The
- *   others are deleted. If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
+ *   others are deleted. If a DataNode does not answer, a database is damaged or replicas change meanwhile, nothing is deleted.
  *
  * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
  * a store confirms only chunks with a row.
@@ -15,23 +15,18 @@
  */
 
 import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
-import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkFiles, ChunkRow } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, SCAN_PAGE_MAX } from "../../core/limits.ts";
-import { isAbsent } from "../../core/register/ballot.ts";
-import { versionsOf } from "../../core/register/holdings.ts";
-import { readableHead } from "../../core/wire/codec.ts";
-import { chunksOf, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
-import { type ClusterMap, type Scan, type Scanned, Want } from "../../core/wire/messages.ts";
+import type { Scan, Scanned } from "../../core/wire/messages.ts";
 import { isShardName } from "../../core/wire/stripe.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
+import { requireUndamaged } from "../health/database-damage.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 import { searchHeads } from "./head-search.ts";
+import { OwnerSearch } from "./owner-search.ts";
 import { roundIntervalMs } from "./scheduling.ts";
 
 /** The maximum number of unindexed files that are tracked at a time. If there are more, the next listing follows at once. */
@@ -44,7 +39,6 @@ const LISTED_FILES_PER_SEC = 20_000;
 
 export interface StrayCollectorParts extends ChunkCollectorParts {
   readonly files: ChunkFiles;
-  readonly chunkRepair: ChunkRepair;
   readonly stripes: Stripes;
 }
 
@@ -55,7 +49,6 @@ export class StrayCollector {
   readonly #parts: StrayCollectorParts;
   readonly worker: Worker;
   readonly #listing: RateLimit;
-  readonly #reading: RateLimit;
   #suspects: readonly ChunkId[] = [];
   /** When the suspects were found (monotonic). */
   #listedMs = Number.NEGATIVE_INFINITY;
@@ -70,10 +63,9 @@ export class StrayCollector {
       remaining: () => this.#suspects.length,
     });
     this.#listing = new RateLimit(this.worker, LISTED_FILES_PER_SEC);
-    this.#reading = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
   }
 
-  /** Answers the stray collector of any DataNode. @throws as searchHeads */
+  /** Answers the collectors of any DataNode. @throws as searchHeads */
   search(scan: Scan, partitions: () => ReadonlySet<number>): Promise<Scanned> {
     return searchHeads(this.#parts, scan, () => {
       this.#requireRunning();
@@ -147,52 +139,10 @@ export class StrayCollector {
 
   /** The files in the whole cluster that name these chunks. @throws QdfsError if that is not known for sure */
   async #ownersOf(wanted: ReadonlySet<ChunkId>): Promise<Owners> {
-    const { maps, peers } = this.#parts;
-    const { map } = maps;
-    const nodes = map.nodes.map(({ number }) => number).filter((node) => map.partitions.some((one) => isReplica(one, node)));
-    if (nodes.length === 0) throw new QdfsError("CLUSTER_WAITING", "the partitions have no replicas yet");
-    for (const node of nodes) await peers.call(node, 0, { sequence: {} }, CONTROL_CALL_MS); // fail before the long work
     const owners: Owners = new Map();
-    const uploads = [...new Set(wanted.values().map((chunk) => partsOfId(chunk).upload))];
-    for (const node of nodes) {
-      for await (const owner of this.#pathsAt(node, map, uploads)) {
-        for (const { chunk, sizeBytes, checksum } of await this.#chunksAt(node, map, owner)) {
-          if (!wanted.has(chunk)) continue;
-          owners.set(chunk, (owners.get(chunk) ?? new Map()).set(owner, { chunk, owner, sizeBytes, checksum }));
-        }
-      }
-    }
-    if (maps.map.partitions.some(({ number }, partition) => number !== map.partitions[partition]?.number))
-      throw new QdfsError("CONFIGURATION_STALE", "replicas have changed during the search");
+    requireUndamaged(this.#parts.store);
+    for await (const row of new OwnerSearch(this.#parts, this.worker, ({ nodes }) => nodes.length).rowsFor(wanted))
+      owners.set(row.chunk, (owners.get(row.chunk) ?? new Map()).set(row.owner, row));
     return owners;
-  }
-
-  /** The files at a DataNode that may name one of the uploads. A release before 0.8.0 lists all its files. */
-  async *#pathsAt(node: NodeNumber, map: ClusterMap, naming: readonly string[]): AsyncGenerator<Path, undefined> {
-    const { clock } = this.#parts.runtime;
-    const of = map.partitions.flatMap((one, partition) => (isReplica(one, node) ? [{ partition, number: one.number }] : []));
-    let after = "";
-    do {
-      this.#requireRunning();
-      const beganMs = clock.monotonicMs();
-      const scan = { of, chunks: false, after, limit: SCAN_PAGE_MAX, naming };
-      const { scanned } = await this.#parts.peers.call(node, 0, { scan }, CONTROL_CALL_MS);
-      if (!scanned) throw new QdfsError("BAD_REQUEST", `${nodeName(node)} has not listed its files`);
-      await this.worker.pause(clock.monotonicMs() - beganMs); // this leaves half of its time to clients
-      yield* scanned.paths;
-      after = scanned.next;
-    } while (after !== "");
-  }
-
-  /** The chunks that the head of a file names at this replica. */
-  async #chunksAt(node: NodeNumber, map: ClusterMap, path: Path): Promise<readonly NamedChunk[]> {
-    await this.#reading.spend(1);
-    this.#requireRunning();
-    const { number } = configurationOf(map, partitionOf(map, path));
-    const { held } = await this.#parts.peers.call(node, number, { read: { path, want: Want.HEAD, version: 0 } }, CONTROL_CALL_MS);
-    if (held && isAbsent(held.ballot)) return [];
-    const head = held && readableHead(held.head);
-    if (!head) throw new QdfsError("CORRUPT", `the head of ${path} cannot be read at ${nodeName(node)}`);
-    return versionsOf(head).flatMap((version) => [...chunksOf(version)]);
   }
 }

@@ -10,6 +10,7 @@ import { BATCH_BYTES_MAX, PARTITIONS, SCAN_PAGE_MAX } from "../../core/limits.ts
 import { failureAnswer } from "../../core/wire/failure.ts";
 import type { AnswerBody, Memory, Moving, Scan } from "../../core/wire/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
+import { requireUndamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "../replica/commit-batch.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -43,6 +44,7 @@ export class InventoryService {
     const { map } = this.#maps;
     if (chunks) {
       const rows = this.#store.chunksAfter(after, most);
+      requireUndamaged(this.#store, "chunks"); // a move would leave the unlisted chunks behind (P66)
       const here = rows.filter(({ chunk }) => wanted.has(chunkPartitionOf(map, chunk)));
       const last = rows.at(-1);
       const [some, next] = fitting(here, last === undefined ? "" : rowName(last), (row) => [rowName(row), rowName(row).length]);

@@ -17,6 +17,7 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
+import { requireUndamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkPages, pathPages } from "../replica/store-pages.ts";
@@ -146,7 +147,7 @@ export class UnownedDataSweep {
   }
 
   async #sweep(): Promise<void> {
-    const { maps, replica, chunks, runtime } = this.#parts;
+    const { maps, replica, chunks, runtime, store } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
     const lastDueMs = Math.max(...this.#dueMs.values());
     this.#isScheduled = false;
@@ -155,10 +156,12 @@ export class UnownedDataSweep {
       maps.numberOfPartition(partition) === undefined && (this.#dueMs.get(partition) ?? Number.POSITIVE_INFINITY) <= nowMs;
     if (![...maps.map.partitions.keys()].some(left)) return;
     const isLeftFile = (path: Path): boolean => left(partitionOf(maps.map, path));
+    const mayDrop = (path: Path): boolean => isLeftFile(path) && this.#hasOwnRecord(path);
     const isLeftChunk = ({ chunk }: OwnedChunk): boolean => left(chunkPartitionOf(maps.map, chunk));
     try {
+      requireUndamaged(store, "chunks");
       // Each batch is checked again when its write is executed: the node may have joined the partition again.
-      const files = await this.#dropAll(pathPages(this.#parts), isLeftFile, (paths) =>
+      const files = await this.#dropAll(pathPages(this.#parts), mayDrop, (paths) =>
         replica.write(() => ({ dropped: paths.filter(isLeftFile), droppedChunks: [] })),
       );
       const rows = await this.#dropAll(chunkPages(this.#parts), isLeftChunk, (some) =>
@@ -168,7 +171,16 @@ export class UnownedDataSweep {
     } catch (error) {
       this.#worker.recordOrThrow(error);
       runtime.log.warn("data that belongs to other nodes now could not be dropped", { why: messageOf(error) });
+      if (store.damage().length > 0) this.#schedule(LEFT_PARTITION_MS);
     }
+  }
+
+  /**
+   * A flipped bit in the index of paths can put a file into another partition. Dropping that name would delete the file's record.
+   * @throws QdfsError DATA_DIR_UNUSABLE if the name leads to the record of another file
+   */
+  #hasOwnRecord(path: Path): boolean {
+    return this.#parts.store.register(path) !== undefined;
   }
 
   /** All files that this node holds in the selected partitions. `of` is called with the partition of every file. */

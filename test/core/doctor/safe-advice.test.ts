@@ -69,14 +69,16 @@ test("a full disk is drained only if the others have room", () => {
   expect([advisesDrain(1), advisesDrain(1, 2, 3, 4)]).toEqual([true, false]);
 });
 
-test("an unreadable database is read again first, and the only copy is never removed", () => {
-  const status = { raised: [{ node: 1, alarm: { kind: "unreadable", count: 1, words: ["disk I/O error"] } }] };
-  const verbs = (world) =>
-    diagnose(observationsOf({ ...world, status }))
-      .find(({ kind }) => kind === "unreadable")
-      .fix.map((line) => line.split(" ")[1]);
-  expect(verbs({ nodes: 4 })).toEqual(["scrub", "drain", "remove"]);
-  expect(verbs({ nodes: 1, n: 1, w: 1, r: 1 })).toEqual(["scrub", "datanode", "drain"]);
+test.each(["unreadable", "damaged-database"])("after the alarm %s, no disk is drained, and a last copy is salvaged", (kind) => {
+  const verbs = (world, nodes = [1]) => {
+    const raised = nodes.map((node) => ({ node, alarm: { kind, count: 1, words: ["disk I/O error"] } }));
+    const { fix, severity } = diagnose(observationsOf({ ...world, status: { raised } })).find((one) => one.kind === kind);
+    expect(severity).toBe("critical");
+    return fix.map((line) => line.split(" ")[1]);
+  };
+  expect(verbs({ nodes: 4 })).toEqual(["scrub", "remove"]);
+  expect(verbs({ nodes: 3 }, [1, 2])).toEqual(["scrub", "salvage"]);
+  expect(verbs({ nodes: 1, n: 1, w: 1, r: 1 })).toEqual(["scrub", "salvage"]);
 });
 
 test("other files on a full disk are named before a purge", () => {

@@ -113,7 +113,7 @@ test.each([
   const dropped = new DroppedChunks({
     runtime,
     store: { rowsOfChunk: () => [] },
-    orphans: { collect, recentPuts: { of: () => stage && { stage, quietMs: runtime.clock.monotonicMs() } } },
+    orphans: { collectOrDefer: collect, recentPuts: { of: () => stage && { stage, quietMs: runtime.clock.monotonicMs() } } },
     release: { isScheduled: () => isScheduled, keptAliveAtMs: () => -Infinity },
     unfinishedPuts: new UnfinishedPuts(runtime.clock, unfinished, () => HOUR_MS),
   });

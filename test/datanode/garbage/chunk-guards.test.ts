@@ -107,7 +107,7 @@ test("stray files stay while the partitions have no replicas", () => {
     workers: new Workers({ runtime }),
     maps: { map: { policy: {}, nodes: [{ number: 1 }], partitions: [] } },
     files: { list: () => [["00112233aabbccdd-0"]] },
-    store: { rowsOfChunk: () => [] },
+    store: { rowsOfChunk: () => [], damage: () => [] },
   });
   worker.start();
   runtime.advance(2 * HOUR_MS);

@@ -8,6 +8,7 @@ import { uploadName } from "../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { workerFindings } from "../../../src/core/doctor/workers.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { PAGE_BYTES } from "../../../src/core/store-page.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { ENOUGH } from "../../../src/datanode/garbage/candidate-scan.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
@@ -238,12 +239,12 @@ test.each([true, false])("a stray file costs a request only for the head that na
   const disk = cluster.disk(1).store;
   await until(disk.commit({ accepts: [], trims: [], chunks: [], droppedChunks: disk.chunksAfter("", 9) }));
   await run("stray-collector");
-  const changesAfter = disk.changesAfter.bind(disk);
-  const damage = (change) => (isReadable || change.path !== "/z" ? change : { ...change, head: Uint8Array.of(255) });
-  using _ = spyOn(disk, "changesAfter").mockImplementation((after) => {
-    const { changes, through } = changesAfter(after, 3);
-    return { changes: changes.map(damage), through };
-  });
+  const headsAfter = disk.headsAfter.bind(disk);
+  const damage = (row) => (isReadable || row.path !== "/z" ? row : { ...row, head: Uint8Array.of(255) });
+  const content = new Uint8Array(PAGE_BYTES); // each page is full
+  using _ = spyOn(disk, "headsAfter").mockImplementation((after) =>
+    headsAfter(after, 3).map((row) => ({ ...damage(row), content })),
+  );
   using call = answerInstead(() => undefined);
   skip(HOUR_MS);
   await run("stray-collector");

@@ -86,6 +86,8 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["a stray file is deleted at once", "&& ages >= 1", "", "without a row"],
     ["a named stray file is deleted", "owners.has(chunk) ||", "", "later page"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["only current versions keep stray files", "versionsOf(head)", "[head.current]", "later page"],
     ["only the first page of heads keeps stray files", 'while (after !== "")', "while (false)", "later page"],
     ["a missing list of heads counts as empty", "if (!scanned) throw", "if (!scanned) return; if (!scanned) throw", "lists no"],
@@ -93,8 +95,39 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/stray-files.test.ts", [
     ["a shard is deleted like a stray chunk", "=> !isShardName(name)", "=> true", "shard files"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/stray-files.test.ts", [
     ["a stray file is deleted while replicas change", "number !== map.partitions[partition]?.number", "false", "have changed"],
     ["an unreadable head names no stray file", "if (!head) throw", "if (!head) return []; if (!head) throw", "cannot be read"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: every unnamed row counts as released", "this.#isReleased(row, head) ?", "true ?", "flipped"],
+    [
+      "P66: a repaired chunk counts as a failed put",
+      "this.#unconfirmedWrites.get(keyOf(row)) !== undefined &&",
+      "",
+      "one search",
+    ],
+    ["P66: a damaged chunk index is believed", 'requireUndamaged(this.#parts.store, "chunks");', "", "failed put"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/unreleased-rows.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: the true owner gets no row", "(await this.#restore(row))", "true", "owner"],
+    ["P66: the heads of other replicas do not count", "|| names.has(rowName(row))", "", "another replica"],
+    ["P66: a flipped upload ID is believed", "!isMisspelled(row)", "true", "without a checksum"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/head-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: a hidden record counts as replaced", "newest < sequence", "false", "index of paths"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: a damaged DataNode counts as absent", 'codeOf(error) === "CORRUPT"', "false", "another DataNode"],
+    ["P66: a search needs no quorum", "reaches(one, this.#need, answering)", "true", "read quorum"],
+  ]),
+  ...disabledGuards("src/datanode/chunks/stripe-records.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: shards go with a damaged stripe", "&& this.#mayHaveLost(shard)", "&& false", "shards stay"],
+    ["P66: a damaged index gives up shards", 'isDamaged(this.#parts.store, "chunks")', "false", "hidden with"],
+  ]),
+  ...disabledGuards("src/datanode/migration/inventory-service.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: a move trusts a damaged chunk index", 'requireUndamaged(this.#store, "chunks");', "", "a drain"],
   ]),
   ...disabledGuards("src/datanode/garbage/lifecycle-collector.ts", "test/datanode/garbage/lifecycle-guards.test.ts", [
     ["a rule deletes the marker of its bucket", 'key === "" ||', "", "bucket's own"],

@@ -78,7 +78,7 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/garbage/head-search.ts", "test/datanode/garbage/purging-work.test.ts", [
     ["the search for a stray file skips old versions", "versionsOf(head)", "[head.current]", "stray"],
     ["the search for a stray file skips damaged heads", "head === undefined ||", "head !== undefined &&", "stray"],
-    ["the search for a stray file ends after a page", "through >= store.sequence", "true", "stray"],
+    ["the search for a stray file ends after a page", "!isFullPage(rows, SCAN_PAGE_MAX)", "true", "stray"],
   ]),
   ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/purging-work.test.ts", [
     ["the old versions at an older release are passed over", 'this.#indexes = "missing";', "continue;", "order holds"],

@@ -13,6 +13,7 @@ export const ALARM_KINDS = {
   "read-error": "files in its directory cannot be read now, but may be intact",
   divergent: "files differ from the other replicas, though they should not",
   unreadable: "the store cannot be read",
+  "damaged-database": "its database is damaged, so files may be unreadable, and some garbage is not collected",
   "scrub-late": "data was not verified within the scrub period",
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",

@@ -66,6 +66,11 @@ export function losesWrites({ nodes, w, r }: ReplicaSet, dead: ReadonlySet<NodeN
   return nodes.filter((node) => dead.has(node)).length >= Math.min(w, nodes.length - r + 1);
 }
 
+/** True if this DataNode is the only replica of some partition. */
+export function hasOnlyCopies({ partitions }: Pick<ClusterMap, "partitions">, node: NodeNumber): boolean {
+  return partitions.some(({ sets }) => sets.some(({ nodes }) => nodes.length === 1 && nodes[0] === node));
+}
+
 /** True if every replica has every acknowledged write, so that `losesWrites` is only about writes that were in progress. */
 export function writesEverywhere({ partitions }: ClusterMap): boolean {
   return partitions.every(({ sets }) => sets.every(({ nodes, w }) => w === nodes.length));

@@ -1,0 +1,34 @@
+/** What a DataNode does about known damage of its database: it raises an alarm, and deletes nothing on its word (P66). */
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { hasOnlyCopies } from "../../core/cluster/map/standing.ts";
+import { DAMAGED_PARTS, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { Alarms } from "./alarms.ts";
+
+export function isDamaged(store: NodeStore, wanted: DamagedPart): boolean {
+  return store.damage().some(({ part }) => part === wanted);
+}
+
+/** @throws QdfsError CORRUPT if this part of the database, or by default any part, is known to be damaged */
+export function requireUndamaged(store: NodeStore, wanted?: DamagedPart): void {
+  const damage = store.damage().find(({ part }) => wanted === undefined || part === wanted);
+  if (damage !== undefined) throw new QdfsError("CORRUPT", `the database is damaged (${damage.why}); run \`qdfs doctor\``);
+}
+
+/** Gives the alarm one item for each damaged part, and removes the items of repaired parts. */
+export function updateDamageAlarm(store: NodeStore, alarms: Alarms, map: ClusterMap, self: NodeNumber): void {
+  const known = store.damage();
+  for (const part of DAMAGED_PARTS) {
+    const damage = known.find((one) => one.part === part);
+    if (damage === undefined) alarms.clear("damaged-database", part);
+    else alarms.raise("damaged-database", part, `the database is damaged: ${damage.why}. ${wayOut(part, map, self)}`);
+  }
+}
+
+function wayOut(part: DamagedPart, map: ClusterMap, self: NodeNumber): string {
+  if (!hasOnlyCopies(map, self))
+    return `If this alarm stays after \`qdfs scrub\`, rebuild the disk from the other replicas with \`qdfs replace ${nodeName(self)}\``;
+  const first = part === "records" ? "Restore single files with `qdfs restore-backup --replace-damaged`" : "Run `qdfs scrub`";
+  return `${first}. If this alarm stays, stop the server and run \`qdfs salvage DIR\``;
+}
