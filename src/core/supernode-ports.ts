@@ -224,6 +224,10 @@ export interface CatalogueUsage extends CatalogueTotals {
  * Only `entry` and `names` show multipart uploads and their parts (base/register-name.ts).
  */
 export interface CatalogueStore {
+  /** The damage that was found. Until `clear` is called, reads and writes of files then throw CLUSTER_WAITING. */
+  readonly damage?: string | undefined;
+  /** True if this process has replaced a damaged catalogue by an empty one. */
+  readonly wasReplaced?: boolean;
   /** @throws QdfsError STORAGE_FULL (nothing was applied), DATA_DIR_UNUSABLE */
   apply(writes: CatalogueWrites): void;
   entry(path: Path): CatalogueFile | undefined;

@@ -215,6 +215,7 @@ export class Catalogue {
    */
   commit(): void {
     this.#committedMs = this.#runtime.clock.monotonicMs();
+    this.#outdated = this.#store.damage ?? this.#outdated;
     if (this.#outdated !== "") this.#beginAnew();
     if (this.#ready.size + this.#erased.size > 0) {
       const listed = [...this.#ready].flatMap((pending) => pending.listable ?? []);
@@ -270,10 +271,20 @@ export class Catalogue {
 
   /** True if the catalogue already has the pending change, as when a slow replica reports a change that was listed long ago. */
   isListed(pending: PendingFile): boolean {
-    const entry = pending.lookedUp ? undefined : this.#store.entry(pending.path);
+    const entry = pending.lookedUp ? undefined : this.unlessDamaged(() => this.#store.entry(pending.path));
     pending.lookedUp = true;
     if (entry !== undefined) this.#settledThrough(pending.path, entry.ballot);
     return !this.#pending.has(pending.path);
+  }
+
+  /** Returns the result of a read of the store, or undefined if that is damaged. The next commit then begins a rebuild. */
+  unlessDamaged<T>(read: () => T): T | undefined {
+    try {
+      return read();
+    } catch (error) {
+      if (this.#store.damage === undefined) throw error;
+      return undefined;
+    }
   }
 
   /** True if changes or erasures wait to be listed. */

@@ -51,7 +51,11 @@ export class Listing {
   }
 
   /** @throws QdfsError BAD_PATH; NOT_FOUND: no such DataNode */
-  async list(request: ListRequest): Promise<ListReply> {
+  list(request: ListRequest): Promise<ListReply> {
+    return this.#fromIntact(() => this.#list(request));
+  }
+
+  async #list(request: ListRequest): Promise<ListReply> {
     const prefix = checkedDirectory(request.prefix);
     const map = this.#map();
     const partitions = request.node === 0 ? undefined : new Set(partitionsOf(map, requireMember(map, request.node).number));
@@ -75,7 +79,11 @@ export class Listing {
     return { ...page, incomplete, ageMs, prefixIsFile: false };
   }
 
-  async names(request: NamesRequest): Promise<NamePage> {
+  names(request: NamesRequest): Promise<NamePage> {
+    return this.#fromIntact(() => this.#names(request));
+  }
+
+  async #names(request: NamesRequest): Promise<NamePage> {
     const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs, deletedSinceMs } =
       request;
     const looksBelow = times || subdirectories || unchangedSinceMs;
@@ -100,6 +108,19 @@ export class Listing {
     return { ...(times ? this.#withTimes(prefix, page) : page), incomplete };
   }
 
+  /** Repeats a read that has met damage, or that has waited for a catalogue which was then replaced. */
+  async #fromIntact<Reply>(read: () => Promise<Reply>): Promise<Reply> {
+    const { id } = this.#catalogue;
+    try {
+      const reply = await read();
+      if (!this.#store.wasReplaced || id === this.#catalogue.id) return reply;
+    } catch (error) {
+      if (this.#store.damage === undefined && id === this.#catalogue.id) throw error;
+      this.#catalogue.commit();
+    }
+    return await read();
+  }
+
   #subdirectories(marker: Path, limit: number): FoundNames {
     const found = this.#store.subdirectories(marker, limit + 1);
     return { entries: found.slice(0, limit), more: found.length > limit };
@@ -120,7 +141,8 @@ export class Listing {
       const at = delimiter === "" ? -1 : path.indexOf(delimiter, prefix.length);
       if (at < 0) return true;
       const group = path.slice(0, at + delimiter.length);
-      const { entries } = this.#store.names({ prefix: group, delimiter: "", after: "", deleted: false, limit: WITNESSES_MAX });
+      const query = { prefix: group, delimiter: "", after: "", deleted: false, limit: WITNESSES_MAX };
+      const entries = this.#catalogue.unlessDamaged(() => this.#store.names(query).entries) ?? [];
       return path === group || entries.every(({ name }) => this.#catalogue.isWaiting(name));
     };
   }
@@ -135,12 +157,17 @@ export class Listing {
   async #complete(eventual: boolean, scope: ListingScope): Promise<string> {
     // While the catalogue is being rebuilt, wait or report it as incomplete. The client then asks another SuperNode, instead of
     // mistaking a partial catalogue for all files.
-    if (eventual && hasSeveral(this.#map()) && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
+    const awaitsBuild = hasSeveral(this.#map()) || this.#store.wasReplaced;
+    if (eventual && awaitsBuild && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
     return eventual ? "" : await this.#listingWait.untilComplete(scope);
   }
 
   /** @throws QdfsError BAD_PATH */
-  async usage(request: UsageRequest): Promise<UsageReply> {
+  usage(request: UsageRequest): Promise<UsageReply> {
+    return this.#fromIntact(() => this.#usage(request));
+  }
+
+  async #usage(request: UsageRequest): Promise<UsageReply> {
     const prefix = checkedDirectory(request.prefix);
     const incomplete = await this.#listingWait.untilComplete(this.#directoryScope(prefix, ""));
     const live = this.#store.usage(prefix);
