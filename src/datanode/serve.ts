@@ -122,7 +122,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key, log: runtime.log });
     undo.push(() => store.close());
     const incarnations = beginIncarnation(store, runtime.random.hex(INCARNATION_DIGITS));
-    const files = DiskChunkFiles.open(dataDir.path, key, dataDir.identity.diskId, () => store.flushMs);
+    const databaseStamp = (): string => `${store.sequence} ${store.reusableBytes()}`;
+    const files = DiskChunkFiles.open(dataDir.path, key, dataDir.identity.diskId, () => store.flushMs, databaseStamp);
 
     const token = tokenIn(options.supernodes);
     const known = knownSuperNodes(store);

@@ -457,10 +457,11 @@ describe.if(LONG)("the Helm chart", () => {
       runner.held.delete(to);
       await eventually(async () => expect(runner.containers.get(`${to}/datanode`).process.stderr).toContain("has admitted"));
       const pod = await plane.call("GET", `${BASE}/pods/${to}`);
-      const { livenessProbe, readinessProbe } = pod.spec.containers[0];
+      const { startupProbe, livenessProbe, readinessProbe } = pod.spec.containers[0];
       const ask = ({ httpGet }) =>
         network.run(`curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' https://${pod.status.podIP}:7181${httpGet.path}`);
-      expect([await ask(livenessProbe), await ask(readinessProbe)]).toEqual(["200", "503"]);
+      await runner.containers.get(`${to}/datanode`).exec(livenessProbe.exec.command).ok();
+      expect([await ask(startupProbe), await ask(readinessProbe)]).toEqual(["200", "503"]);
       for (const name of SUPERNODES) runner.held.delete(name);
       await untilReady(to);
       await untilOk(4);

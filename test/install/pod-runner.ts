@@ -159,7 +159,7 @@ export class PodRunner implements AsyncDisposable {
           // In an upgrade, the SuperNode can go away just when a gateway starts.
           if (state.exit === Exit.UNAVAILABLE && !prober.hasStarted) one.state = await start(spec);
           else if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
-          await prober.probe(this.#network);
+          await prober.probe(this.#network, this.containers.get(`${name}/${spec.name}`));
         }
         const isReady = running.every(({ prober }) => prober.isReady);
         const ready = { type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: new Date().toISOString() };
@@ -285,16 +285,19 @@ class Prober {
     this.isReady = spec.readinessProbe === undefined;
   }
 
+  async #get(network: Network, { httpGet, timeoutSeconds }): Promise<boolean> {
+    const { containerPort } = this.#spec.ports.find(({ name }) => name === httpGet.port);
+    const url = `${httpGet.scheme}://${this.#ip}:${containerPort}${httpGet.path}`;
+    return (await network.run(`curl -skf --noproxy '*' -m ${timeoutSeconds} -o /dev/null ${url} || echo failed`)) === "";
+  }
+
   /** Runs those that are due, and throws if a kubelet would now end the container. */
-  async probe(network: Network): Promise<void> {
+  async probe(network: Network, container: Container): Promise<void> {
     for (const kind of this.hasStarted ? ["readinessProbe", "livenessProbe"] : ["startupProbe"]) {
       const { dueMs, failures, successes } = this.#state.get(kind) ?? { dueMs: 0, failures: 0, successes: 0 };
       if (this.#spec[kind] === undefined || Date.now() < dueMs) continue;
-      const { httpGet, periodSeconds, timeoutSeconds, failureThreshold, successThreshold } = this.#spec[kind];
-      const { containerPort } = this.#spec.ports.find(({ name }) => name === httpGet.port);
-      const url = `${httpGet.scheme}://${this.#ip}:${containerPort}${httpGet.path}`;
-      const isGood =
-        (await network.run(`curl -skf --noproxy '*' -m ${timeoutSeconds} -o /dev/null ${url} || echo failed`)) === "";
+      const { exec, periodSeconds, failureThreshold, successThreshold } = this.#spec[kind];
+      const isGood = exec ? (await container.exec(exec.command).ended) === 0 : await this.#get(network, this.#spec[kind]);
       const counts = isGood ? { failures: 0, successes: successes + 1 } : { failures: failures + 1, successes: 0 };
       this.#state.set(kind, { dueMs: Date.now() + periodSeconds * 1_000, ...counts });
       const hasFailed = counts.failures >= failureThreshold;

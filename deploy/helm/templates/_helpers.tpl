@@ -140,6 +140,24 @@ securityContext:
 {{- end -}}
 
 {{/*
+A server cannot answer while its volume stalls, and a restart would not help. So it fails this probe only if the volume answers.
+Takes the server's HTTPS port.
+*/}}
+{{- define "qdfs.liveness" -}}
+livenessProbe:
+  exec:
+    command:
+      - bash
+      - -c
+      - >-
+        curl -fsSk --noproxy '*' -m 10 https://localhost:{{ . }}/healthz ||
+        { timeout -s KILL 3 stat -f /data >/dev/null 2>&1; [ $? = 137 ]; }
+  periodSeconds: 10
+  timeoutSeconds: 20
+  failureThreshold: 12
+{{- end -}}
+
+{{/*
 A server may wait for its keys or check its database before it listens, so it gets an hour for that. From then on /healthz
 answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves. Takes the
 seconds for which it must have served before it is ready.
@@ -150,11 +168,6 @@ startupProbe:
   periodSeconds: 2
   timeoutSeconds: 2
   failureThreshold: 1800
-livenessProbe:
-  httpGet: { scheme: HTTPS, port: https, path: /healthz }
-  periodSeconds: 10
-  timeoutSeconds: 10
-  failureThreshold: 12
 readinessProbe:
   httpGet: { scheme: HTTPS, port: https, path: /readyz }
   periodSeconds: 5

@@ -63,6 +63,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7101 }
             - { name: https, containerPort: 7181 }
+          {{- include "qdfs.liveness" 7181 | nindent 10 }}
           {{- include "qdfs.probes" .Values.datanode.readyAfterSeconds | nindent 10 }}
           resources: {{ toJson .Values.datanode.resources }}
           volumeMounts:

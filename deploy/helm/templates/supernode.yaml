@@ -55,6 +55,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7000 }
             - { name: https, containerPort: 7080 }
+          {{- include "qdfs.liveness" 7080 | nindent 10 }}
           {{- include "qdfs.probes" (ternary 0 .Values.datanode.readyAfterSeconds (eq $count 1)) | nindent 10 }}
           resources: {{ toJson .Values.supernode.resources }}
           volumeMounts:

@@ -3,11 +3,14 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { withReadAdvice } from "../../core/base/container-advice.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
-import { decodeText, readUpTo } from "../../core/base/saved-file.ts";
+import { decodeText, readUpTo, readUpToInPool } from "../../core/base/saved-file.ts";
 import { formatRoundSize, formatTime } from "../../core/base/units.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
+import { volumeOf } from "../storage/files/volume.ts";
 
 const LOOK_MS = 2_000;
+/** On a network or FUSE volume, each look takes several requests to its server. */
+const REMOTE_LOOK_MS = 60_000;
 const FILE_BYTES_MAX = 2 ** 20;
 const DER_KEYS = ["pkcs8", "pkcs1", "sec1"] as const;
 
@@ -28,8 +31,28 @@ export interface Certificate {
  * @throws QdfsError LOCAL_FILE: a file cannot be used, or the key is not that of the certificate
  */
 export function readCertificate(files: CertificateFiles): Certificate {
-  const chain = readChain(files.cert);
-  const key = readKey(files.key);
+  const read = (file: string): Buffer | undefined => {
+    try {
+      return readUpTo(file, FILE_BYTES_MAX);
+    } catch (error) {
+      throw unreadable(file, error);
+    }
+  };
+  return pairUp(files, parseChain(files.cert, read(files.cert)), parseKey(files.key, read(files.key)));
+}
+
+/** As `readCertificate`, for a process that serves: the files may be on a volume that stalls. */
+async function readCertificateInPool(files: CertificateFiles): Promise<Certificate> {
+  const read = (file: string): Promise<Buffer | undefined> =>
+    readUpToInPool(file, FILE_BYTES_MAX).catch((error: unknown) => Promise.reject(unreadable(file, error)));
+  return pairUp(files, parseChain(files.cert, await read(files.cert)), parseKey(files.key, await read(files.key)));
+}
+
+function unreadable(file: string, error: unknown): unknown {
+  return withReadAdvice(unusable(file, messageOf(error)), error, file);
+}
+
+function pairUp(files: CertificateFiles, chain: readonly X509Certificate[], key: KeyObject): Certificate {
   const own = chain.find((one) => one.checkPrivateKey(key));
   if (own === undefined) throw new QdfsError("LOCAL_FILE", `${files.key} is not the key of the certificate in ${files.cert}`);
   const certificate = {
@@ -44,8 +67,8 @@ export function readCertificate(files: CertificateFiles): Certificate {
   return certificate;
 }
 
-function readChain(file: string): readonly X509Certificate[] {
-  const { bytes, blocks } = readPem(file);
+function parseChain(file: string, content: Buffer | undefined): readonly X509Certificate[] {
+  const { bytes, blocks } = parsePem(file, content);
   const found = blocks.filter(({ label }) => label.endsWith("CERTIFICATE"));
   if (found.length > 0)
     return found.map(({ pem }, index) => {
@@ -58,8 +81,8 @@ function readChain(file: string): readonly X509Certificate[] {
   return [inDer];
 }
 
-function readKey(file: string): KeyObject {
-  const { bytes, blocks } = readPem(file);
+function parseKey(file: string, content: Buffer | undefined): KeyObject {
+  const { bytes, blocks } = parsePem(file, content);
   const block = blocks.find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block?.isEncrypted) throw unusable(file, "the key has a passphrase; `openssl pkey -in KEY -out NEW_KEY` writes it without");
   const key = block === undefined ? keyInDer(bytes) : attempt(() => createPrivateKey(block.pem));
@@ -80,14 +103,8 @@ interface PemBlock {
   readonly isEncrypted: boolean;
 }
 
-/** A file that is not in PEM has no blocks. */
-function readPem(file: string): { readonly bytes: Buffer; readonly blocks: readonly PemBlock[] } {
-  let bytes: Buffer | undefined;
-  try {
-    bytes = readUpTo(file, FILE_BYTES_MAX);
-  } catch (error) {
-    throw withReadAdvice(unusable(file, messageOf(error)), error, file);
-  }
+/** A file that is not in PEM has no blocks. `bytes` is undefined if the file is too large. */
+function parsePem(file: string, bytes: Buffer | undefined): { readonly bytes: Buffer; readonly blocks: readonly PemBlock[] } {
   if (bytes === undefined) throw unusable(file, `a file of certificates or a key has at most ${formatRoundSize(FILE_BYTES_MAX)}`);
   const [, ...parts] = decodeText(bytes).split("-----BEGIN");
   const blocks = parts.map((part) => {
@@ -150,6 +167,8 @@ export function watchCertificate(
   first: Certificate,
   renewed: (certificate: Certificate) => void,
 ): Cancel {
+  const lookMs = [files.cert, files.key].every((file) => volumeOf(file).kind === "local") ? LOOK_MS : REMOTE_LOOK_MS;
+  let isStopped = false;
   let current = first;
   let cancel: Cancel = () => {};
   const warned = new Map<string, string | undefined>();
@@ -158,10 +177,10 @@ export function watchCertificate(
     warned.set(message, why);
   };
   /** Reloads the certificate. Returns the reason if that failed. */
-  const renew = (): string | undefined => {
+  const renew = async (): Promise<string | undefined> => {
     try {
-      const found = readCertificate(files);
-      if (found.cert === current.cert) return undefined;
+      const found = await readCertificateInPool(files);
+      if (isStopped || found.cert === current.cert) return undefined;
       const why = whyInvalid(found, clock.wallMs());
       if (why !== undefined && whyInvalid(current, clock.wallMs()) === undefined) return why;
       renewed(found);
@@ -174,11 +193,14 @@ export function watchCertificate(
   };
   const watch = (): void => {
     warnOnce("clients will refuse the TLS certificate", whyInvalid(current, clock.wallMs()));
-    cancel = timers.after(LOOK_MS, () => {
-      warnOnce("the TLS certificate cannot be renewed", renew());
-      watch();
+    cancel = timers.after(lookMs, async () => {
+      warnOnce("the TLS certificate cannot be renewed", await renew());
+      if (!isStopped) watch();
     });
   };
   watch();
-  return () => cancel();
+  return () => {
+    isStopped = true;
+    cancel();
+  };
 }

@@ -28,6 +28,8 @@ import { type ServerRole, type ServerStart, trialDirectory } from "./trial-direc
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 export const HTTP_PORT_OFFSET = 80;
 const DISK_WATCH_MS = 1_000;
+/** On a network or FUSE volume, each check sends requests. Processes check at the same moment, so that they share look-ups. */
+const REMOTE_DISK_WATCH_MS = 10_000;
 /** The largest number of DataNodes that a flag may name. */
 export const NODES_MAX = 1_000;
 
@@ -193,7 +195,9 @@ async function failOnceGone(path: string): Promise<never> {
   const isUnmounted = (await import("../../adapters/storage/files/same-disk.ts")).watchDisk(path);
   const { directoryRemoved, watchRemoval } = await import("../../adapters/storage/files/removed-directory.ts");
   const isRemoved = watchRemoval(path);
-  while (!isUnmounted() && !isRemoved()) await Bun.sleep(DISK_WATCH_MS);
+  const isLocal = (await import("../../adapters/storage/files/volume.ts")).volumeOf(path).kind === "local";
+  while (!isUnmounted() && !isRemoved())
+    await Bun.sleep(isLocal ? DISK_WATCH_MS : REMOTE_DISK_WATCH_MS - (Date.now() % REMOTE_DISK_WATCH_MS));
   if (!isUnmounted()) throw directoryRemoved(path);
   throw new QdfsError("DATA_DIR_UNUSABLE", `the disk of ${path} was unmounted`, { path });
 }

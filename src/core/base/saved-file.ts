@@ -1,5 +1,5 @@
 /** Reads files that users supply, allowing for byte order marks, UTF-16 and Windows line endings. */
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 
 /**
  * All bytes of a small file or a pipe, by path or descriptor.
@@ -19,6 +19,12 @@ export function readUpTo(file: string | number, bytesMax: number): Buffer | unde
   } finally {
     if (descriptor !== file) closeSync(descriptor);
   }
+}
+
+/** As `readUpTo`, but in the thread pool, so that a stalled volume does not block the process. */
+export async function readUpToInPool(path: string, bytesMax: number): Promise<Buffer | undefined> {
+  const bytes = Buffer.concat(await createReadStream(path, { end: bytesMax }).toArray());
+  return bytes.length > bytesMax ? undefined : bytes;
 }
 
 /** The decoder for a text that begins with these bytes. It drops a byte order mark. PowerShell's `>` writes UTF-16. */

@@ -10,6 +10,7 @@ import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/fil
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
 import { residentReader } from "../../adapters/storage/files/resident-read.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
+import { volumeOf } from "../../adapters/storage/files/volume.ts";
 import { EventLoopWatch, processMetrics } from "../../adapters/telemetry/process-metrics.ts";
 import {
   type Certificate,
@@ -186,8 +187,9 @@ async function openResources(options: S3Options): Promise<Resources> {
   const toFirst = async (lines: string): Promise<void> => await siblings?.tell({ kind: "accessLog", lines });
   const writeAccessLog = options.accessLog && (isFirstOnPort(options) ? openAccessLog(options.accessLog) : toFirst);
   const cache = options.cache && (await openCache(options.cache, runtime));
-  const localFiles =
-    nodeDirectory === undefined ? undefined : (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log);
+  // On a network or FUSE volume, any file call can block, and the gateway must answer its liveness probe meanwhile.
+  const isDirect = nodeDirectory !== undefined && volumeOf(nodeDirectory).kind === "local";
+  const localFiles = isDirect ? (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log) : undefined;
   const groupId = siblings?.cacheGroupId ?? runtime.random.hex(32);
   const cacheGroup = new CacheGroup(groupId, runtime.timers, siblings && (() => siblings.dropCaches()));
   const connecting = connect({

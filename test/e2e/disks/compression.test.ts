@@ -1,9 +1,9 @@
 /** A DataNode on a file system that compresses. */
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { $ } from "bun";
-import { diskUsedBytes } from "../../../src/adapters/storage/files/disk-space.ts";
+import { usedBytesIn } from "../../../src/adapters/storage/files/disk-space.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -22,8 +22,8 @@ test.if(LONG && canMount())(
     await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", dataDirs: { 0: join(disk, "dn") } });
     await cluster.ok(["put", "-", "/log"], { stdin: Buffer.alloc(96 * MIB, "GET /index.html 200\n") });
     await $`sync -f ${disk}`;
-    expect(diskUsedBytes(disk)).toBeLessThan(48 * MIB);
+    expect(usedBytesIn(statfsSync(disk))).toBeLessThan(48 * MIB);
     const reported = async () => JSON.parse((await cluster.run(["nodes", "--json"])).stdout.toString()).usedBytes;
-    await until(async () => (await reported()) === diskUsedBytes(disk), "the compressed size");
+    await until(async () => (await reported()) === usedBytesIn(statfsSync(disk)), "the compressed size");
   },
 );

@@ -45,6 +45,13 @@ function write([cert, key]: readonly [cert: string, key: string]): void {
   writeFileSync(files.key, key);
 }
 
+async function lookThrice(runtime: FakeRuntime): Promise<void> {
+  for (let look = 0; look < 3; look++) {
+    runtime.advance(60_000);
+    await until(() => runtime.waiting > 0);
+  }
+}
+
 test("a renewed certificate is used once its key is there, too", async () => {
   const [first, second] = await Promise.all([made("0011"), made("0022")]);
   write([first[0], second[1]]);
@@ -53,13 +60,13 @@ test("a renewed certificate is used once its key is there, too", async () => {
   const runtime = new FakeRuntime();
   const used: string[] = [];
   const stop = watchCertificate(runtime, files, readCertificate(files), ({ cert }) => used.push(serialOf(cert)));
-  runtime.advance(60_000);
+  await lookThrice(runtime);
   writeFileSync(files.cert, second[0]);
-  runtime.advance(60_000);
+  await lookThrice(runtime);
   expect(used).toEqual([]);
   expect(runtime.lines.filter((line) => line.includes("cannot be renewed"))).toHaveLength(1);
   write(second);
-  runtime.advance(60_000);
+  await lookThrice(runtime);
   expect(used).toEqual([serialOf(second[0])]);
   stop();
   expect(runtime.waiting).toBe(0);
@@ -114,9 +121,9 @@ test("a renewal that the server refuses ends nothing, and an expired certificate
     throw new Error("refused by TLS");
   });
   write(await made("0088"));
-  runtime.advance(10_000);
+  await lookThrice(runtime);
   runtime.wallSkewMs = 100 * 365 * 86_400_000;
-  runtime.advance(10_000);
+  await lookThrice(runtime);
   stop();
   expect(runtime.lines).toEqual([expect.stringContaining("refused by TLS"), expect.stringContaining("it expired at 2049-12-31")]);
 });

@@ -11,7 +11,18 @@
  * A quarantined file that turns out to be intact moves back.
  */
 
-import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  type StatsFs,
+  statfsSync,
+  statSync,
+} from "node:fs";
 import { readdir, readFile, rename, rm, unlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
@@ -21,6 +32,7 @@ import type { ChunkId } from "../../../core/base/ids.ts";
 import type { Inodes } from "../../../core/base/inodes.ts";
 import { type AllocateBytes, copyOf } from "../../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
+import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
 import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../../core/ports.ts";
 import { RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
@@ -29,18 +41,21 @@ import type { FileSystemUse } from "../../../core/wire/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { CachedReader } from "../files/cached-read.ts";
+import { clearDirectory } from "../files/clear-directory.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
-import { diskSpace, diskUsedBytes } from "../files/disk-space.ts";
+import { spaceIn, usedBytesIn } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { GroupFlush } from "../files/group-flush.ts";
-import { InodeCounter } from "../files/inodes.ts";
+import { InodeCounter, inodesIn } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
 import { prefetch } from "../files/prefetch.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
 import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealing-key.ts";
+import { SpaceSampler } from "../files/space-sampler.ts";
+import { volumeOf } from "../files/volume.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 /** The directories in `chunks`. */
@@ -79,6 +94,10 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #cached = new CachedReader();
   readonly #inodes: InodeCounter;
   readonly #device: string;
+  /** Only set on a network or FUSE volume. */
+  readonly #remoteSpace: SpaceSampler<StatsFs> | undefined;
+  /** The number of writes and removals that have ended. */
+  #changes = 0;
   #serial = 0;
   #supportsWriteOut = true;
   /** The modification time of the staged file that caused the last search for leftovers. */
@@ -86,18 +105,31 @@ export class DiskChunkFiles implements ChunkFiles {
 
   /**
    * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted. With a `diskId` and
-   * without a key, staged files are accepted. `flushMs` returns how long the disk needs for a flush.
+   * without a key, staged files are accepted. `flushMs` returns how long the disk needs for a flush. `databaseStamp`
+   * returns a text that changes when the database beside the chunks does.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
-  static open(dataDir: string, key?: SealingKey, diskId?: string, flushMs: () => number = () => 0): DiskChunkFiles {
+  static open(
+    dataDir: string,
+    key?: SealingKey,
+    diskId?: string,
+    flushMs: () => number = () => 0,
+    databaseStamp: () => string = () => "",
+  ): DiskChunkFiles {
     try {
-      return new DiskChunkFiles(dataDir, key, diskId, flushMs);
+      return new DiskChunkFiles(dataDir, key, diskId, flushMs, databaseStamp);
     } catch (error) {
       throw fileFailure(error, dataDir);
     }
   }
 
-  private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined, flushMs: () => number) {
+  private constructor(
+    dataDir: string,
+    key: SealingKey | undefined,
+    diskId: string | undefined,
+    flushMs: () => number,
+    databaseStamp: () => string,
+  ) {
     this.#rounds = new GroupFlush(realRuntime(), flushMs);
     this.#dataDir = dataDir;
     this.#key = key;
@@ -106,7 +138,10 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#inodes = new InodeCounter(this.#chunks);
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
-    rmSync(this.#incoming, { recursive: true, force: true });
+    const stamp = (): string => `${this.#serial} ${this.#changes} ${databaseStamp()}`;
+    const isLocal = volumeOf(this.#chunks).kind === "local";
+    this.#remoteSpace = isLocal ? undefined : new SpaceSampler(realRuntime().clock, () => statfsSync(this.#chunks), stamp);
+    clearDirectory(this.#incoming);
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
     this.#device = String(statSync(this.#chunks).dev);
@@ -136,6 +171,8 @@ export class DiskChunkFiles implements ChunkFiles {
     } catch (error) {
       await rm(incoming, { force: true });
       throw fileFailure(error, path);
+    } finally {
+      this.#changes += 1;
     }
   }
 
@@ -156,7 +193,9 @@ export class DiskChunkFiles implements ChunkFiles {
   #sweep(staging: string, nowMs: number): void {
     if (Math.abs(nowMs - this.#sweptMs) < STAGED_AGE_MS_MAX) return;
     this.#sweptMs = nowMs;
-    for (const path of readdirSync(staging).map((name) => join(staging, name))) {
+    for (const path of readdirSync(staging)
+      .filter((name) => !isVolumeEntry(name))
+      .map((name) => join(staging, name))) {
       const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? nowMs;
       if (nowMs - writtenMs > STAGED_AGE_MS_MAX) rmSync(path, { recursive: true, force: true });
     }
@@ -217,6 +256,8 @@ export class DiskChunkFiles implements ChunkFiles {
     // An error of the disk is left to the read that follows.
     const hasWaited = await reading(path, () => prefetch(this.#cached, path, start, length)).catch(ignoreFailure);
     if (hasWaited !== false && !existsSync(path)) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
+    // On such a volume, even opening and closing a cached file waits for its server, which would block the gateway.
+    if (this.#remoteSpace !== undefined) return undefined;
     return hasWaited !== undefined && this.#cached.isSupported ? resolve(path) : undefined;
   }
 
@@ -260,6 +301,7 @@ export class DiskChunkFiles implements ChunkFiles {
 
   async remove(chunk: ChunkId): Promise<void> {
     await this.#unlessMissing(chunk, (path) => unlink(path));
+    this.#changes += 1;
   }
 
   async *list(): AsyncGenerator<readonly ChunkId[], undefined> {
@@ -271,22 +313,22 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   freeBytes(): number {
-    return this.#measure(() => diskSpace(this.#chunks).freeBytes);
+    return this.#measure(spaceIn).freeBytes;
   }
 
   fileSystem(): FileSystemUse | undefined {
-    const usedBytes = this.#measure(() => diskUsedBytes(this.#chunks));
+    const usedBytes = this.#measure(usedBytesIn);
     return usedBytes === undefined ? undefined : { device: this.#device, usedBytes, dataDir: resolve(this.#dataDir) };
   }
 
   inodes(): Inodes {
-    return this.#measure(() => this.#inodes.count());
+    return this.#measure((stats) => this.#inodes.count(inodesIn(stats)));
   }
 
   /** @throws QdfsError DATA_DIR_UNUSABLE */
-  #measure<T>(read: () => T): T {
+  #measure<T>(read: (stats: StatsFs) => T): T {
     try {
-      return read();
+      return read(this.#remoteSpace?.read() ?? statfsSync(this.#chunks));
     } catch (error) {
       throw systemCode(error) === "ENOENT" ? directoryRemoved(this.#chunks) : fileFailure(error, this.#chunks);
     }

@@ -2,12 +2,13 @@
  * The chunk files of a DataNode, as a gateway on the same machine uses them. The gateway only reads chunks and creates files in
  * the staging directory. Everything else is left to the DataNode (chunk-files.ts).
  *
+ * It does so only on a local file system, where opening and closing a file that was just used does not wait for the disk.
+ *
  * The staging directory is named after the DataNode's disk ID, and an encrypted DataNode has none. So plaintext is never written
  * to an encrypted data directory, or to that of another DataNode.
  */
 import { randomUUID } from "node:crypto";
-import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { existsSync, unlink } from "node:fs";
 import { join } from "node:path";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
@@ -69,7 +70,8 @@ async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
     } catch {
       // The DataNode's flush decides whether the bytes are durable.
     }
-    if (existsSync(path)) rm(path, { force: true }).catch(() => {}); // the DataNode removes what is left over
+    // The file is usually gone. Even finding that out can wait for the disk, because the directory may be locked.
+    unlink(path, () => {}); // the DataNode removes what is left over
   };
   try {
     await file.append(bytes);

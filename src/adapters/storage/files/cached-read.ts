@@ -53,6 +53,8 @@ export class CachedReader {
   /** Undefined: such reads are not supported here. */
   #read: ReadNoWait | "not loaded" | undefined = "not loaded";
   #isResident: IsResident | undefined;
+  /** An update of the access time can wait for the journal. Only a file's owner may turn that off. */
+  #noAtime: number = constants.O_NOATIME;
 
   /** It turns false at the first read on a system that cannot tell what is cached. */
   get isSupported(): boolean {
@@ -67,7 +69,7 @@ export class CachedReader {
     if (this.#read === "not loaded") this.#read = loadReadNoWait();
     if (this.#read === undefined || target.length === 0) return false;
     try {
-      const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+      const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | this.#noAtime);
       try {
         // A single byte is a probe for the bytes around it. It must not move the disk's head away from a sequential read.
         this.#isResident ??= loadIsResident();
@@ -80,6 +82,7 @@ export class CachedReader {
       }
     } catch (error) {
       if (systemCode(error) === "") throw error;
+      if (systemCode(error) === "EPERM") this.#noAtime = 0;
       return false;
     }
   }

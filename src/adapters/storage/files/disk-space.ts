@@ -17,8 +17,7 @@ export function diskSpace(path: string): DiskSpace {
 }
 
 /** What all programs use of the file system. Undefined if it does not say, like some network and FUSE file systems. */
-export function diskUsedBytes(path: string): number | undefined {
-  const stats = statfsSync(path);
+export function usedBytesIn(stats: StatsFs): number | undefined {
   const usedBytes = (Number(stats.blocks) - Number(stats.bfree)) * blockBytesOf(stats);
   return usedBytes > 0 && Number.isSafeInteger(usedBytes) ? usedBytes : undefined;
 }

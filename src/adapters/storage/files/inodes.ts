@@ -1,11 +1,14 @@
 /** Counts the inodes of a file system. Without a free one, no file can be created, however many bytes are free. */
-import { rmSync, statfsSync, writeFileSync } from "node:fs";
+import { rmSync, type StatsFs, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Inodes, inodeGoalOf, UNLIMITED_INODES } from "../../../core/base/inodes.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
 
 function reportedInodes(directory: string): Inodes {
-  const { files, ffree } = statfsSync(directory);
+  return inodesIn(statfsSync(directory));
+}
+
+export function inodesIn({ files, ffree }: StatsFs): Inodes {
   return { total: Number(files), free: Number(ffree) };
 }
 
@@ -25,8 +28,8 @@ export class InodeCounter {
     this.#report = report;
   }
 
-  count(): Inodes {
-    const inodes = this.#report(this.#directory);
+  /** `inodes`: what the file system reports, if the caller has asked it already. */
+  count(inodes: Inodes = this.#report(this.#directory)): Inodes {
     if (inodes.total <= 0 || inodes.free < 0 || inodes.free === this.#doubted) return UNLIMITED_INODES;
     if (this.#isBelieved || inodes.free >= inodeGoalOf(inodes).goal) return inodes;
     this.#isBelieved = this.#probe(inodes.free);

@@ -15,6 +15,7 @@ import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { diskSpace } from "./disk-space.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
 import { watchDisk } from "./same-disk.ts";
+import { volumeOf } from "./volume.ts";
 
 export const RESERVE_FILE = "reserve";
 
@@ -22,16 +23,19 @@ const STEP_BYTES = MIB / 2;
 /** The reserve grows only if this much stays free. So it never takes back space that the server still needs. */
 const LEFT_FREE_BYTES = FREE_BYTES_MIN / 2;
 const REFILL_EVERY_MS = 5_000;
+/** On a network or FUSE volume, each check is a request to its server. */
+const REMOTE_REFILL_EVERY_MS = 60_000;
 /** The unit of `st_blocks`. */
 const STAT_BLOCK_BYTES = 512;
 
 /** Creates the reserve, and refills it whenever the disk has room again, until the result is called. */
 export function keepReserve(timers: Timers, directory: string, sizeBytes: number): Cancel {
   const isUnmounted = watchDisk(directory);
+  const everyMs = volumeOf(directory).kind === "local" ? REFILL_EVERY_MS : REMOTE_REFILL_EVERY_MS;
   let cancel: Cancel;
   const refill = (): void => {
     if (!isUnmounted()) fillReserve(directory, sizeBytes);
-    cancel = timers.after(REFILL_EVERY_MS, refill);
+    cancel = timers.after(everyMs, refill);
   };
   refill();
   return () => cancel();

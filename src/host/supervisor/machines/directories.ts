@@ -5,6 +5,7 @@ import { keyOf } from "../../../adapters/storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../../adapters/storage/files/identity.ts";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
 import { withReserve } from "../../../adapters/storage/files/reserve.ts";
+import { volumeOf } from "../../../adapters/storage/files/volume.ts";
 import { SqliteMapStore } from "../../../adapters/storage/supernode/map-store.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
@@ -55,6 +56,8 @@ export interface Directory {
   readonly writeFailure?: QdfsError | undefined;
   /** The path without symbolic links, if it exists. */
   readonly realPath?: string | undefined;
+  /** Whether it holds servers and is on a network or FUSE volume. */
+  readonly isRemote?: boolean | undefined;
 }
 
 export interface DirectoryCall {
@@ -128,8 +131,8 @@ export function visitDirectory({ path, keyFiles, record, evenIfEmpty }: Director
   }
 }
 
-/** The directories whose mount points this process has noted. */
-const noted = new Set<string>();
+/** The directories whose mount points this process has noted, and whether each is remote. */
+const noted = new Map<string, boolean>();
 
 export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): Directory {
   const root = clusterRootOf(path);
@@ -144,7 +147,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
     if (servers.length === 0) noted.delete(path);
     else if (!noted.has(path)) {
       noteMount(path);
-      noted.add(path);
+      noted.set(path, volumeOf(path).kind !== "local");
     }
     const more = servers.filter((name) => name.startsWith("dn") && name !== "dn1");
     const names = ["dn1", ...more.sort((a, b) => a.length - b.length || a.localeCompare(b))];
@@ -159,6 +162,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
       path,
       root,
       realPath,
+      isRemote: noted.get(path),
       record: readMachineRecord(root, keyFiles),
       dataNodes: names.map(read),
       superNode: read(SUPER),

@@ -8,6 +8,8 @@ import type { MachineRecord } from "./machine-record.ts";
 
 /** How often the directories of running servers are inspected. */
 const WATCH_MS = 2_000;
+/** An inspection sends dozens of requests to a NAS. Its running servers notice a lost or stalled volume sooner by themselves. */
+const REMOTE_WATCH_MS = 300_000;
 /** How long a command on this machine waits for the disks, and for the record on a new one. It gives up after CONNECT_MS. */
 const ANSWER_MS = 2_500;
 const STORE_MS = 1_000;
@@ -28,6 +30,7 @@ export class MachineState {
   readonly #disks: Disks;
   #record: MachineRecord;
   #directories: readonly Directory[];
+  #remoteWatchedMs = performance.now();
   #watchedMs = performance.now();
 
   private constructor(record: MachineRecord, disks: Disks) {
@@ -64,8 +67,11 @@ export class MachineState {
     this.#adopt();
     const isAll = performance.now() - this.#watchedMs >= WATCH_MS;
     if (isAll) this.#watchedMs = performance.now();
+    const isRemoteDue = performance.now() - this.#remoteWatchedMs >= REMOTE_WATCH_MS;
+    if (isRemoteDue) this.#remoteWatchedMs = performance.now();
     for (const one of this.#directories)
-      if ((isAll || isChosen(one)) && !this.#disks.isBusy(one.path)) void this.#disks.visit(one.path);
+      if (((one.isRemote ? isRemoteDue : isAll) || isChosen(one)) && !this.#disks.isBusy(one.path))
+        void this.#disks.visit(one.path);
   }
 
   /** Inspects all directories now. */
