@@ -9,6 +9,7 @@ import { run } from "./run-command.ts";
 
 export const ENTRY_POINTS: readonly string[] = [
   "src/main.ts",
+  "src/adapters/storage/claims/claim-worker.ts",
   "src/frontends/s3-protocol/hash-worker.ts",
   "src/frontends/mount/fuse/wake-worker.ts",
   "src/frontends/mount/fuse/notice-worker.ts",

@@ -35,6 +35,7 @@ const SIGNATURES = {
   socketpair: { args: ["i32", "i32", "i32", "ptr"], returns: "i32" },
   // The process
   __errno_location: { args: [], returns: "ptr" },
+  _exit: { args: ["i32"], returns: "void" },
   setenv: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   setsid: { args: [], returns: "i32" },
   /** These are the arguments of the system call `openat2`, for which the C library has no function. */

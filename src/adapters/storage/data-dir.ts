@@ -6,6 +6,7 @@
  *                     when the cluster admits the server. Its databases exist by then, so if there is a clusterId but no
  *                     database, the database was lost
  *   lock.db           an empty SQLite file, locked exclusively while a process uses the directory
+ *   claim             on network and FUSE volumes: which process may write here (claim-protocol.ts)
  *   place             where the directory was when its last server was admitted (fingerprint.ts)
  *   reserve           holds disk space for the time when the disk is full (reserve.ts)
  *   audit/            the audit log, in a secure cluster (audit-files.ts)
@@ -22,6 +23,8 @@ import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
+import { claimDirectory } from "./claims/claim.ts";
+import { CLAIM_FILE } from "./claims/claim-file.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure, systemCode } from "./files/file-failure.ts";
@@ -80,7 +83,7 @@ const IF_DAMAGED: Readonly<Record<ServerRole, string>> = {
 };
 export const LOCK = "lock.db";
 /** The leftovers of an interrupted first start, which an empty data directory may contain. */
-const IGNORED_ENTRIES = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
+const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
 
 /**
  * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
@@ -280,12 +283,12 @@ export function keyOf(path: string, keyFiles: KeyFiles | undefined): SealingKey 
   return identity && withKey(path, identity, keyFiles).key;
 }
 
-/** Whether a process uses the data directory. */
+/** Whether a process uses the data directory. After a crash on another machine, this takes some seconds. */
 export function isInUse(path: string): boolean {
   const file = join(path, LOCK);
   if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return false;
   try {
-    lockFile(file)();
+    lock(path).release();
     return false;
   } catch (error) {
     if (codeOf(error) !== "DATA_DIR_LOCKED") throw error;
@@ -293,21 +296,43 @@ export function isInUse(path: string): boolean {
   }
 }
 
+/** Runs `work` while no server can use the data directory. @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE */
+export function withLock<Result>(path: string, work: () => Result): Result {
+  const { undo } = lock(path);
+  try {
+    return work();
+  } finally {
+    undo();
+  }
+}
+
+/** Takes the lock and, where that may not reach other machines, the claim. */
 function lock(path: string): { release: () => void; undo: () => void } {
   const file = join(path, LOCK);
   const there = lstatSync(file, { throwIfNoEntry: false });
   const created = there === undefined;
   if (there !== undefined && !there.isFile()) throw unusable(path, `${LOCK} is not a regular file`);
-  let release: () => void;
+  let unlock: () => void;
   try {
-    release = lockFile(file);
+    unlock = lockFile(file);
   } catch (error) {
     if (!(error instanceof QdfsError) || error.code !== "DATA_DIR_LOCKED") throw error;
     throw new QdfsError("DATA_DIR_LOCKED", `another process uses the data directory ${path}`, { path, hint: adviseOnLock() });
   }
+  let unclaim: () => void;
+  try {
+    unclaim = claimDirectory(path, file);
+  } catch (error) {
+    unlock();
+    throw fileFailure(error, path);
+  }
+  const release = () => {
+    unclaim();
+    unlock();
+  };
   const undo = () => {
     release();
-    if (created) rmSync(file, { force: true });
+    if (created) for (const name of [CLAIM_FILE, LOCK]) rmSync(join(path, name), { force: true });
   };
   return { release, undo };
 }

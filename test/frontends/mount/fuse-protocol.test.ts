@@ -469,6 +469,13 @@ test("a notice drops attributes alone, or pages, too", () => {
 test("the table of mounts may have spaces and backslashes in its names", () => {
   const line = String.raw`91 25 0:52 / /mnt/my\040files\134 rw,nosuid shared:7 master:1 - fuse.qdfs home:/a\040b rw,user_id=0`;
   expect(parseMountTable(`${line}\n`)).toEqual([
-    { id: 91, device: "0:52", point: "/mnt/my files\\", type: "fuse.qdfs", source: "home:/a b" },
+    {
+      id: 91,
+      device: "0:52",
+      point: "/mnt/my files\\",
+      type: "fuse.qdfs",
+      source: "home:/a b",
+      options: ["rw", "nosuid", "user_id=0"],
+    },
   ]);
 });

@@ -28,7 +28,8 @@ export function saveFingerprint(directory: string, lock: string): void {
   writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");
 }
 
-function fingerprintOf(file: string): string | undefined {
+/** Identifies a file within the running kernel. */
+export function fingerprintOf(file: string): string | undefined {
   const boot = bootId();
   if (boot === undefined) return undefined;
   const { dev, ino, birthtimeNs } = statSync(file, { bigint: true });

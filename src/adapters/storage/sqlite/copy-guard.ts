@@ -59,9 +59,9 @@ export class CopyGuard {
   }
 
   /** Opens the database or its log without counting as a reader. The descriptor must stay open as long as this guard. */
-  openOwn(suffix: "" | "-wal"): number {
+  openOwn(suffix: "" | "-wal", flags: "r" | "r+" = "r"): number {
     pollOpens();
-    const file = openSync(this.#path + suffix, "r");
+    const file = openSync(this.#path + suffix, flags);
     this.#readers[suffix] -= 1;
     pollOpens();
     return file;

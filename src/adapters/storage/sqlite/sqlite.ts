@@ -14,6 +14,7 @@ import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
+import { requireClaim } from "../claims/claim.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
@@ -26,6 +27,7 @@ import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-st
 import { OpenMark, unmarkOpen } from "./open-mark.ts";
 import { type PageFile, pageFileOf } from "./page-prefetcher.ts";
 import { type ReadOnlyOptions, withReadOnly } from "./read-only.ts";
+import { type GuardedDatabase, WriteGuard } from "./write-guard.ts";
 
 /** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
 export const WAL_CHECKPOINT_BYTES = 32 * MIB;
@@ -87,6 +89,8 @@ const FORMATS_PER_LEVEL = 100;
 /** The offset of the header bytes that say whether a database uses a write-ahead log (www.sqlite.org/fileformat2.html). */
 const MODES_OFFSET = 18;
 const WITHOUT_LOG = 1;
+const LOG_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
 
 /** SQLite's result codes for a full disk. A write that fails with ENOSPC gives `SQLITE_FULL`. */
 const FULL_CODES = new Set(["SQLITE_FULL", "SQLITE_IOERR_SHMSIZE"]);
@@ -163,6 +167,8 @@ export class Database {
   /** True while the pages copied by a checkpoint may not be on stable storage yet. */
   #unflushed = false;
   readonly copyGuard: CopyGuard;
+  #guard: WriteGuard | undefined;
+  readonly #flushesInCommit: boolean;
   readonly #nowMs: () => number;
   #stamp: LogStamp;
   #mark: OpenMark | undefined;
@@ -176,7 +182,8 @@ export class Database {
   #unmeasuredBytes = 0;
   #wasPostponed = false;
 
-  private constructor(path: string, driver: Connection, nowMs: () => number = () => performance.now()) {
+  private constructor(path: string, driver: Connection, { nowMs = () => performance.now(), synchronous }: DatabaseOptions) {
+    this.#flushesInCommit = synchronous === "FULL";
     this.path = path;
     this.#directory = dirname(path);
     this.pageBytes = pageBytesOf(driver);
@@ -202,6 +209,7 @@ export class Database {
   static #open(path: string, options: DatabaseOptions): Database {
     let driver: Connection | undefined;
     let database: Database | undefined;
+    requireClaim(dirname(path));
     try {
       setAsideMismatchedLog(path, options.key, options.migrations.length);
       driver = openConnection(path, { timeout: 1000 }, options.key);
@@ -211,19 +219,32 @@ export class Database {
       refuseNewerFormat(path, version, options.migrations.length);
       if (version === 0 && options.shrinks) driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
       setModes(driver, path, options.synchronous);
-      database = new Database(path, driver, options.nowMs);
+      database = new Database(path, driver, options);
       database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
       const { additions } = options;
       if (additions !== undefined) database.transaction(() => driver?.exec(additions), 0);
       // Stamps begin with the caller's first transaction, so that merely opening a database writes nothing.
       database.#stampsNext = true;
       database.#endsWithStamp = true;
+      database.#guard = WriteGuard.of(database.#guarded(options.key));
       return database;
     } catch (error) {
       database?.copyGuard.close();
       if (driver !== undefined) closeDriver(driver, path);
       throw schemaFailure(error, path);
     }
+  }
+
+  #guarded(key: SealingKey | undefined): GuardedDatabase {
+    return {
+      path: this.path,
+      open: (suffix, flags) => this.copyGuard.openOwn(suffix, flags),
+      inspect: (path, thorough) => inspectDatabase(path, thorough, key),
+      loggedBytes: () => {
+        const [{ log }] = this.#driver.pragma("wal_checkpoint(NOOP)") as [{ log: number }];
+        return log > 0 ? LOG_HEADER_BYTES + log * (FRAME_HEADER_BYTES + this.pageBytes) : 0;
+      },
+    };
   }
 
   /** @throws QdfsError DATA_DIR_UNUSABLE if the tables do not match the format */
@@ -255,10 +276,12 @@ export class Database {
 
   #transaction(work: () => void): void {
     const stamp = this.#stampsNext ? { ...this.#stamp, serial: this.#stamp.serial + 1 } : undefined;
+    this.#guard?.beforeTransaction();
     try {
       this.#begin.run();
       work();
       if (stamp !== undefined) writeStamp(this.#driver, stamp);
+      this.#guard?.beforeTransaction(); // the work may have waited for the volume
       this.#commit.run();
     } catch (error) {
       // After some disk errors, SQLite has already rolled back.
@@ -267,6 +290,8 @@ export class Database {
       if (codeOf(failure) === "STORAGE_FULL") this.copyGuard.giveUp(LOW_DISK);
       throw failure;
     }
+    this.#guard?.log.noteWrite();
+    if (this.#flushesInCommit) this.#guard?.afterFlush();
     const beginsLog = stamp !== undefined && this.#isMarkDue;
     this.#stamp = stamp ?? this.#stamp;
     this.#endsWithStamp = stamp !== undefined;
@@ -297,10 +322,13 @@ export class Database {
 
   /** Copies the whole log into the database. */
   #copyLog(mode: "PASSIVE" | "TRUNCATE"): void {
+    this.#guard?.aroundCheckpoint();
     this.copyGuard.during(() => {
       const [result] = this.#driver.pragma(`wal_checkpoint(${mode})`) as Record<"busy" | "log" | "checkpointed", number>[];
       assert(result?.busy === 0 && result.log === result.checkpointed, "no other connection uses the database");
     });
+    this.#guard?.file.noteWrite();
+    this.#guard?.aroundCheckpoint();
     this.#driver.pragma(`journal_size_limit = ${this.#wasPostponed ? WAL_KEPT_BYTES : WAL_BYTES_MAX}`);
     this.#wasPostponed = false;
     this.#logBytes = 0;
@@ -333,6 +361,7 @@ export class Database {
     const startMs = performance.now();
     await this.#flush(this.#openLog());
     this.#flushed(startMs);
+    this.#guard?.afterFlush();
   }
 
   #flushed(startMs: number): void {
@@ -359,6 +388,7 @@ export class Database {
     } catch (error) {
       throw new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`);
     }
+    this.#guard?.afterFlush();
   }
 
   /**
@@ -524,6 +554,7 @@ export class Database {
 
   /** Rewrites the database without its free pages, in one transaction, and empties the log. A full disk leaves it as it was. */
   vacuum(): void {
+    this.#guard?.beforeTransaction();
     try {
       this.reading(() => this.#driver.exec(`PRAGMA auto_vacuum = ${INCREMENTAL}; VACUUM`));
       this.#endsWithStamp = false;
@@ -533,8 +564,9 @@ export class Database {
     this.settleLog();
   }
 
-  /** Closes the database. Further calls throw, but a second `close` does nothing. */
+  /** Closes the database. Further calls throw, but a second `close` does nothing. write-guard.ts can forbid it. */
   close(): void {
+    if (this.#guard?.mayClose() === false) return;
     if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
     this.#unflushed = false;
     try {
@@ -546,6 +578,8 @@ export class Database {
     this.#mark?.close();
     this.#mark = undefined;
     if (this.#driver.open) closeDriver(this.#driver, this.path);
+    this.#guard?.close();
+    this.#guard = undefined;
     for (const file of [this.#log, this.#file]) if (file !== undefined) closeSync(file);
     this.#log = undefined;
     this.#file = undefined;

@@ -1,0 +1,121 @@
+/**
+ * Tells whether a path still leads to a file that is open. On a local disk, the inode number says so. Other volumes may change
+ * the number of the same file, or give a copy the same number, and their `fstat` may follow the path. There, a suspicion is tested
+ * by a write through the descriptor, which must change the modification time at the path.
+ */
+import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
+import { dirname } from "node:path";
+import { requireClaim } from "../claims/claim.ts";
+import { copyOpenFile } from "../files/file-copy.ts";
+import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import type { Volume } from "../files/volume.ts";
+
+/** The coarsest modification times, those of FAT, advance within this time. */
+const TICK_MS_MAX = 2_100;
+const PROBE_PAUSES_MS = [0, 15, TICK_MS_MAX];
+
+export class HeldFile {
+  readonly path: string;
+  readonly #file: number;
+  readonly #kind: Volume["kind"];
+  readonly #firstByte: number | undefined;
+  #seen: Stats;
+  /** When the modification time in `#seen` was first seen. */
+  #seenAtMs = performance.now();
+  /** Whether the file was written since then. */
+  #isWritten = false;
+  #hasUnstableInode = false;
+  #showsWrites: boolean;
+
+  /** Unless the volume is local, `file` must be open for writing. A file that can be empty needs its constant `firstByte`. */
+  constructor(path: string, file: number, kind: Volume["kind"], firstByte?: number) {
+    this.path = path;
+    this.#file = file;
+    this.#kind = kind;
+    this.#firstByte = firstByte;
+    this.#seen = statSync(path);
+    this.#showsWrites = this.#seen.mtimeMs !== 0;
+  }
+
+  get isLocal(): boolean {
+    return this.#kind === "local";
+  }
+
+  noteWrite(): void {
+    this.#isWritten = true;
+  }
+
+  /** With `isLast`, no later call can make up for a doubt. */
+  isReplaced(isLast: boolean): boolean {
+    const now = statSync(this.path, { throwIfNoEntry: false });
+    if (now === undefined) return true;
+    if (this.isLocal) return now.ino !== this.#seen.ino && now.ino !== fstatSync(this.#file).ino;
+    if (this.#showsWrites && this.#isSuspect(now, isLast)) {
+      if (this.#failsProbe()) return true;
+      this.#hasUnstableInode ||= now.ino !== this.#seen.ino;
+      this.#see(statSync(this.path));
+    } else if (now.mtimeMs !== this.#seen.mtimeMs) this.#see(now);
+    return false;
+  }
+
+  #see(stats: Stats): void {
+    this.#seen = stats;
+    this.#seenAtMs = performance.now();
+    this.#isWritten = false;
+  }
+
+  #isSuspect(now: Stats, isLast: boolean): boolean {
+    // File servers may update the times of an open file late, so the times alone are no reason for a probe.
+    if (this.#kind === "network") return now.ino !== this.#seen.ino;
+    if (isLast || (now.ino !== this.#seen.ino && !this.#hasUnstableInode)) return true;
+    // A write sets both times alike. A copy that preserves the modification time does not.
+    if (now.ctimeMs !== this.#seen.ctimeMs && now.ctimeMs > now.mtimeMs + 1) return true;
+    if (now.mtimeMs !== this.#seen.mtimeMs) return !this.#isWritten;
+    return this.#isWritten && performance.now() - this.#seenAtMs > TICK_MS_MAX;
+  }
+
+  #failsProbe(): boolean {
+    requireClaim(dirname(this.path));
+    try {
+      if (showsWrite(this.#file, this.path, this.#firstByte)) return false;
+    } catch (error) {
+      if (["ESTALE", "ENOENT"].includes(systemCode(error))) return true;
+      if (!isOutOfSpace(error)) throw error;
+      return false; // a full copy-on-write volume takes no other write either
+    }
+    this.#showsWrites = newFileShowsWrite(`${this.path}-probe`);
+    return this.#showsWrites;
+  }
+
+  /** Copies the open file to `target`, and returns its size. */
+  saveAs(target: string): number {
+    if (!this.isLocal) rewriteFirstByte(this.#file, this.#firstByte); // FUSE then forgets the size of the file at the path
+    return copyOpenFile(this.#file, target, this.#seen.mode);
+  }
+}
+
+function rewriteFirstByte(file: number, known: number | undefined): void {
+  const byte = Buffer.of(known ?? 0);
+  if (known !== undefined || readSync(file, byte, 0, 1, 0) === 1) writeSync(file, byte, 0, 1, 0);
+}
+
+function showsWrite(file: number, path: string, firstByte: number | undefined): boolean {
+  rewriteFirstByte(file, firstByte); // after a write, the times do not come from a cache
+  const beforeMs = statSync(path).mtimeMs;
+  return PROBE_PAUSES_MS.some((pauseMs) => {
+    Bun.sleepSync(pauseMs);
+    rewriteFirstByte(file, firstByte);
+    return statSync(path).mtimeMs !== beforeMs;
+  });
+}
+
+/** Some volumes update the times of an open file only once, or never. A failed probe means nothing there. */
+function newFileShowsWrite(path: string): boolean {
+  const file = openSync(path, "w+");
+  try {
+    return showsWrite(file, path, 0) && showsWrite(file, path, 0);
+  } finally {
+    closeSync(file);
+    rmSync(path, { force: true });
+  }
+}
