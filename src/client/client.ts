@@ -64,6 +64,7 @@ import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
 import { findEndpoint } from "./admin/find-endpoint.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
 import { type PurgeOptions, type PurgeOutcome, purge } from "./admin/purge.ts";
+import { Records } from "./admin/records.ts";
 import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
@@ -614,6 +615,10 @@ export class Client implements FileClient {
   /** Makes every replica of the file and of its chunks check its copy and repair it. */
   async repair(path: string): Promise<readonly NodeRepair[]> {
     return await repairFile(this.#ports, checkedName(path));
+  }
+
+  get records(): Records {
+    return new Records(this.#ports);
   }
 
   /** Like `repair`, but for one node's copies of many files. */

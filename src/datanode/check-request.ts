@@ -40,6 +40,7 @@ import {
   type Recheck,
   type Reclaim,
   type RecordStripe,
+  type ReinstateRequest,
   type Release,
   type Request,
   type SetAttributes,
@@ -116,6 +117,14 @@ export function checkShare(share: Share): void {
   if (!isUpload(checkedName(share.path))) throw bad("only an upload can ask for the chunks of another file");
   const problem = share.extents.length === 1 ? validateExtents(share) : "a shared part must have one extent";
   if (problem !== undefined) throw bad(problem);
+}
+
+/** @throws QdfsError BAD_REQUEST */
+export function checkReinstate({ path, version, content }: ReinstateRequest, policy: Policy): void {
+  if (isInternalName(path) || version.version < 1 || !ID.test(version.operation.random) || version.claim)
+    throw bad("only a version of a file, with its number and its ID, can be reinstated");
+  if (version.tombstone && version.sizeBytes > 0) throw bad("a deletion has no content");
+  checkPut({ version: { ...version, tombstone: false }, content }, path, policy);
 }
 
 /** @throws QdfsError BAD_REQUEST */

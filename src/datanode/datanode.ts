@@ -5,6 +5,7 @@
 
 import { withTimeout } from "../core/base/concurrency/timeout.ts";
 import { assert, codeOf, QdfsError } from "../core/base/errors.ts";
+import { checkedName } from "../core/base/register-name.ts";
 import { isReplica } from "../core/cluster/map/map.ts";
 import { isJoining } from "../core/cluster/map/rebalance-plan.ts";
 import { CEILING_STEP, DRAIN_MS } from "../core/limits.ts";
@@ -22,10 +23,14 @@ import type {
   ConfirmRestoreRequest,
   FollowReply,
   FollowRequest,
+  GiveUpReply,
+  GiveUpRequest,
   Hello,
   MapReply,
   PurgeReply,
   PurgeRequest,
+  ReinstateReply,
+  ReinstateRequest,
   RepairReply,
   RepairRequest,
   Request,
@@ -34,7 +39,7 @@ import type {
 } from "../core/wire/messages.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import { type AssembledDataNode, assemble, type DataNodeParts } from "./assemble.ts";
-import { checkFollow } from "./check-request.ts";
+import { checkFollow, checkReinstate } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { reportMissingContent } from "./chunks/missing-content.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
@@ -217,6 +222,25 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     if (caller?.grant?.prefixes.includes("/") === false)
       return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm a restore"));
     return this.#parts.unconfirmedRestore.confirm();
+  }
+
+  async giveUp({ path }: GiveUpRequest, caller?: Caller): Promise<GiveUpReply> {
+    this.#requireCoordinator(path, caller);
+    return await this.#parts.coordinator.giveUp(path, this.#given.store);
+  }
+
+  async reinstate(request: ReinstateRequest, caller?: Caller): Promise<ReinstateReply> {
+    this.#requireCoordinator(request.path, caller);
+    checkReinstate(request, this.#parts.maps.map.policy);
+    await this.#parts.coordinator.reinstate(request);
+    return {};
+  }
+
+  #requireCoordinator(path: string, caller?: Caller): void {
+    if (caller?.grant?.prefixes.includes("/") === false)
+      throw new QdfsError("ACCESS_DENIED", "only an admin of all directories may replace what is damaged");
+    if (this.#parts.maps.numberOf(checkedName(path)) === undefined)
+      throw new QdfsError("CONFIGURATION_STALE", `this DataNode is not a replica of ${JSON.stringify(path)}`);
   }
 
   bucketNames({ after }: BucketNamesRequest, caller?: Caller): Promise<BucketNamesReply> {

@@ -36,7 +36,7 @@ import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { accounts } from "./accounts.ts";
 import { fileHealth } from "./file-health.ts";
-import { lostVersions } from "./lost-versions.ts";
+import { damagedRecords, lostVersions } from "./lost-versions.ts";
 
 /** How many times each server's clock is sampled. The fastest reply gives the tightest error bound. */
 const DOCTOR_CLOCK_QUESTIONS = 3;
@@ -124,7 +124,12 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   };
   if (status === undefined || map.partitions.length === 0 || filesMax === 0) return observations;
   const live = answering(observations);
-  return { ...observations, files: await files(ports, filesMax, live), lost: await ifKnown(lostVersions(ports, status, live)) };
+  return {
+    ...observations,
+    files: await files(ports, filesMax, live),
+    lost: await ifKnown(lostVersions(ports, status, live)),
+    damagedRecords: await ifKnown(damagedRecords(ports, status, live)),
+  };
 }
 
 function launchOf(answers: readonly (Told | string)[]): Launch | undefined {

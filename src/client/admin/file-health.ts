@@ -8,7 +8,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
@@ -19,13 +19,16 @@ import { upIn } from "../../core/cluster/map/up-nodes.ts";
 import type { FileObservations, LargeFile, ThinFile } from "../../core/doctor/observations.ts";
 import { KIB, MIB, QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
 import { reducedVersionCount } from "../../core/register/history-room.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { chunkId, chunksOf } from "../../core/wire/extents.ts";
 import { type Confirm, type Held, type Stripe, type Version, Want } from "../../core/wire/messages.ts";
 import { isValidStripe } from "../../core/wire/stripe.ts";
+import { hasMetDamage } from "../files/damaged-record.ts";
 import type { Listing } from "../files/listing.ts";
+import { type ListingPorts, listedEntry } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 /** How many files are checked concurrently. Large files have large heads, so a file counts once more for each WEIGHT_BYTES. */
@@ -42,7 +45,7 @@ const STALE_TRIES_MAX = 3;
 
 /** Only the nodes in `live` are asked. @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the files */
 export async function fileHealth(
-  ports: ReadPorts,
+  ports: ReadPorts & ListingPorts,
   listing: Listing,
   filesMax: number,
   live: ReadonlySet<NodeNumber>,
@@ -78,22 +81,53 @@ export async function fileHealth(
   }
   await Promise.all(running);
   if (suspects.length > 0) await sleep(ports.runtime.timers, DOCTOR_LOOK_AGAIN_MS);
-  const thin: ThinFile[] = [];
-  const fewShards: Path[] = [];
-  for (const path of suspects.sort()) {
-    const again = await look(ports, path, live, heads);
-    if (again === "few shards") fewShards.push(path);
-    else if (again !== undefined) thin.push(again);
-  }
   large.sort((a, b) => a.oldVersionsMax - b.oldVersionsMax || compareUtf8(a.path, b.path));
   return {
     checked,
     isAll: isAll && listing.incomplete === "",
-    thin,
+    ...(await lookAgain(ports, suspects, live)),
     sameNames,
-    ...(fewShards.length > 0 && { fewShards }),
     ...(large.length > 0 && { large }),
   };
+}
+
+async function lookAgain(
+  ports: ReadPorts & ListingPorts,
+  suspects: Path[],
+  live: ReadonlySet<NodeNumber>,
+): Promise<Pick<FileObservations, "thin" | "fewShards" | "damaged" | "missing">> {
+  const heads = new Semaphore(HEAD_BYTES_IN_FLIGHT);
+  const thin: ThinFile[] = [];
+  const fewShards: Path[] = [];
+  const damaged: Path[] = [];
+  const missing: Path[] = [];
+  for (const path of suspects.sort()) {
+    const again = await look(ports, path, live, heads);
+    if (again === "few shards") fewShards.push(path);
+    else if (again === "damaged") damaged.push(path);
+    else if (again === "missing") missing.push(...((await staysMissing(ports, path, live)) ? [path] : []));
+    else if (again !== undefined) thin.push(again);
+  }
+  return {
+    thin,
+    ...(fewShards.length > 0 && { fewShards }),
+    ...(damaged.length > 0 && { damaged }),
+    ...(missing.length > 0 && { missing }),
+  };
+}
+
+type Fault = ThinFile | "few shards" | "damaged" | "missing";
+
+/** A file that was deleted and erased meanwhile is absent too, so the listing must show the same version before and after. */
+async function staysMissing(ports: ReadPorts & ListingPorts, path: Path, live: ReadonlySet<NodeNumber>): Promise<boolean> {
+  const before = await listedEntry(ports, path).catch(ignoreFailure);
+  if (before === undefined || before.deleted || !isMissing(await headsOf(ports, path, live))) return false;
+  const after = await listedEntry(ports, path).catch(ignoreFailure);
+  return after?.version === before.version && after.writtenAtMs === before.writtenAtMs;
+}
+
+function isMissing({ held, n, refusedCount }: Awaited<ReturnType<typeof headsOf>>): boolean {
+  return held.size + refusedCount === n && held.values().every(({ ballot }) => isAbsent(ballot));
 }
 
 /** Undefined if every replica that answers holds all of the file's current version. A large file is added to `large`. */
@@ -103,8 +137,9 @@ async function look(
   live: ReadonlySet<NodeNumber>,
   heads: Semaphore,
   large?: LargeFile[],
-): Promise<ThinFile | "few shards" | undefined> {
+): Promise<Fault | undefined> {
   const answers = await headsOf(ports, path, live);
+  if (isMissing(answers)) return "missing";
   const headBytes = Math.max(0, ...Array.from(answers.held.values(), ({ head }) => head.length));
   return await heads.run(() => compareCopies(ports, path, live, answers, large), headBytes);
 }
@@ -115,16 +150,17 @@ async function compareCopies(
   live: ReadonlySet<NodeNumber>,
   { held, n }: Awaited<ReturnType<typeof headsOf>>,
   large?: LargeFile[],
-): Promise<ThinFile | "few shards" | undefined> {
+): Promise<Fault | undefined> {
   const newestFirst = [...held.values()].sort((a, b) => compareBallots(b.ballot, a.ballot));
   const highest = newestFirst.find((one) => currentOf(one) !== undefined);
   const current = highest === undefined ? undefined : currentOf(highest);
+  if (highest !== newestFirst[0] && isDamagedEverywhere(newestFirst, n)) return "damaged";
   if (highest === undefined || current === undefined) return undefined;
   const oldVersionsMax = reducedVersionCount(current, ports.holder.map.policy.keepVersions);
   if (oldVersionsMax !== undefined) large?.push({ path, oldVersionsMax });
   const lacking = new Map<NodeNumber, string>();
   for (const [node, other] of held) {
-    if (sameBallot(other.ballot, highest.ballot)) continue;
+    if (sameBallot(other.ballot, highest.ballot) && Buffer.compare(other.head, highest.head) === 0) continue;
     const has = currentOf(other);
     // A read that settles a file rewrites the same version at a higher ballot, so differing ballots alone do not mean lag.
     if (has?.operation.random === current.operation.random && has.version === current.version) continue;
@@ -152,12 +188,18 @@ export async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<No
     const replicas = replicasOf(configuration).filter((node) => !isJoining(configuration, node));
     const request = { read: { path, want: Want.HEAD, version: 0 } };
     const held = new Map<NodeNumber, Held>();
+    /** The replicas that cannot look the file up, because their database is damaged. */
+    let refusedCount = 0;
+    const countRefusal = (error: unknown): never => {
+      if (hasMetDamage(error)) refusedCount += 1;
+      throw error;
+    };
     const ask = async (node: NodeNumber): Promise<void> => {
-      const answer = await answerOf(ports.peers.call(node, configuration, request, QUORUM_TIMEOUT_MS));
+      const answer = await answerOf(ports.peers.call(node, configuration, request, QUORUM_TIMEOUT_MS).catch(countRefusal));
       if (answer?.held) held.set(node, answer.held);
     };
     await Promise.all(replicas.filter((node) => live.has(node)).map(ask));
-    return { held, n: replicas.length };
+    return { held, n: replicas.length, refusedCount };
   });
 }
 

@@ -6,11 +6,12 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
-import { fileOf, isArchivedName, isInternalName } from "../../core/base/register-name.ts";
+import { fileOf, isArchivedName, isInternalName, isWritableWhenFull } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { LostVersion } from "../../core/doctor/observations.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
+import { isDamagedEverywhere, newestIntact } from "../../core/register/damaged-head.ts";
 import { isInline } from "../../core/register/head.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
@@ -26,8 +27,9 @@ export async function lostVersions(
   { raised }: StatusReply,
   live: ReadonlySet<NodeNumber>,
 ): Promise<readonly LostVersion[]> {
-  const named = new Set(raised.flatMap(({ alarm }) => (alarm.kind === "corrupt" ? (alarm.paths ?? []) : [])));
-  const registers = [...named].filter((name) => !isInternalName(name) || isArchivedName(name)).slice(0, FILES_MAX);
+  const registers = namedIn(raised)
+    .filter((name) => !isInternalName(name) || isArchivedName(name))
+    .slice(0, FILES_MAX);
   const lost: LostVersion[] = [];
   await forEachConcurrently(registers, FILES_IN_FLIGHT, async (register) => {
     const { held } = await headsOf(ports, register, live);
@@ -41,6 +43,27 @@ export async function lostVersions(
     }
   });
   return lost;
+}
+
+/** The registers whose head no replica can read, and the settings whose content none has. Listings do not show all of them. */
+export async function damagedRecords(
+  ports: ReadPorts,
+  { raised }: StatusReply,
+  live: ReadonlySet<NodeNumber>,
+): Promise<readonly Path[]> {
+  const damaged: Path[] = [];
+  await forEachConcurrently(namedIn(raised).slice(0, FILES_MAX), FILES_IN_FLIGHT, async (register) => {
+    const { held, n } = await headsOf(ports, register, live);
+    const copies = [...held.values()];
+    const setting = isWritableWhenFull(register) ? newestIntact(copies) : undefined;
+    const current = setting && readableHead(setting.head)?.current;
+    if (isDamagedEverywhere(copies, n) || (current && (await isLost(ports, register, current, live)))) damaged.push(register);
+  });
+  return damaged;
+}
+
+function namedIn(raised: StatusReply["raised"]): readonly Path[] {
+  return [...new Set(raised.flatMap(({ alarm }) => (alarm.kind === "corrupt" ? (alarm.paths ?? []) : [])))];
 }
 
 /** True only if every replica has answered, because one that is silent may have an intact copy. */

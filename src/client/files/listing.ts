@@ -1,7 +1,8 @@
+import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.ts";
 import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
 import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../core/limits.ts";
-import { type ListEntry, ListKind } from "../../core/wire/messages.ts";
+import { type ListEntry, ListKind, type NameEntry } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
@@ -11,7 +12,7 @@ export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: s
   return incomplete !== "" || ageMs > CATALOGUE_BEHIND_MS;
 }
 
-interface ListingPorts {
+export interface ListingPorts {
   readonly superNodes: SuperNodes;
   readonly holder: MapHolder;
 }
@@ -90,4 +91,12 @@ export class Listing implements AsyncIterable<ListEntry> {
       more = page.more && page.entries.length > 0;
     }
   }
+}
+
+/** What a complete listing shows of one file, which may be deleted. @throws QdfsError CLUSTER_WAITING */
+export async function listedEntry({ superNodes }: ListingPorts, path: Path): Promise<NameEntry | undefined> {
+  const request = { prefix: path, delimiter: "", after: "", limit: 1, deleted: true, eventual: false };
+  const { entries, incomplete } = await superNodes.call((server) => server.names(request), { isIncomplete });
+  if (incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of files is incomplete: ${incomplete}`);
+  return entries.find(({ name }) => name === path);
 }

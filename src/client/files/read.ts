@@ -29,6 +29,7 @@ import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
+import { hasMetDamage, requireRepairable } from "./damaged-record.ts";
 import { notArrived } from "./preconditions.ts";
 
 /** An attempt that fails this close to its deadline has run out of time. Timers may fire slightly early. */
@@ -67,7 +68,7 @@ export interface HeadRead {
 
 /**
  * The file's head, linearizable. If a replica refuses our map as stale, fetches a newer one and starts again.
- * @throws QdfsError QUORUM_UNAVAILABLE with the counts, CLUSTER_WAITING
+ * @throws QdfsError QUORUM_UNAVAILABLE with the counts, CLUSTER_WAITING, CORRUPT
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
 export async function readStrong(ports: ReadPorts, request: ReadRequest): Promise<HeadRead> {
@@ -103,6 +104,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       ports.badCopies.behind(read.behind, request.path);
       return { ...read, configuration };
     } catch (error) {
+      if (hasMetDamage(error)) await requireRepairable(ports.peers, request.path, configuration);
       const code = codeOf(error);
       const elapsedMs = clock.monotonicMs() - startedMs;
       // A read waits behind the commits of its file. If it times out although the replicas answer pings, their disks are slow.
@@ -135,6 +137,7 @@ function areAlive({ peers }: ReadPorts, configuration: Configuration): boolean {
 export async function readEventual(ports: ReadPorts, request: ReadRequest): Promise<HeadRead> {
   const want = request.want === "content" ? Want.CONTENT : Want.HEAD;
   const body = { read: { path: request.path, want, version: request.version, age: true } };
+  let isDamaged = false;
   let absent: { readonly node: NodeNumber; readonly configuration: Configuration } | undefined;
   try {
     const {
@@ -145,9 +148,14 @@ export async function readEventual(ports: ReadPorts, request: ReadRequest): Prom
       path: request.path,
       budgetMs: request.budgetMs,
       ask: async (replica, configuration, timeoutMs) => {
-        const { held } = await observed(ports, request, replica, configuration, body, timeoutMs);
-        if (!held) throw new QdfsError("BAD_REQUEST", "unexpected answer to a read");
-        if (!isAbsent(held.ballot)) return { held, head: decodeHeld(held.head) };
+        try {
+          const { held } = await observed(ports, request, replica, configuration, body, timeoutMs);
+          if (!held) throw new QdfsError("BAD_REQUEST", "unexpected answer to a read");
+          if (!isAbsent(held.ballot)) return { held, head: decodeHeld(held.head) };
+        } catch (error) {
+          isDamaged ||= hasMetDamage(error);
+          throw error;
+        }
         absent ??= { node: replica, configuration };
         throw new QdfsError("NOT_FOUND", "it does not hold the file");
       },
@@ -157,7 +165,7 @@ export async function readEventual(ports: ReadPorts, request: ReadRequest): Prom
     const age = held.ageKnown ? { ageMs: held.ageMs ?? 0 } : {};
     return { ballot: held.ballot, head, content, node, configuration, settled: false, ...age };
   } catch (error) {
-    if (absent === undefined || !isOperatingFailure(error)) throw error;
+    if (absent === undefined || isDamaged || !isOperatingFailure(error)) throw error;
     return { ballot: ABSENT, head: undefined, content: undefined, ...absent, settled: false };
   }
 }

@@ -29,7 +29,7 @@ interface ControlCall<Request, Answer> {
   readonly paging?: PagedCall<Request, Answer>;
   /** Only the leader can answer, so the other SuperNodes pass the call on to it. */
   readonly forLeader?: true | ((request: Request) => boolean);
-  /** The request may be large, because it can contain a cluster map. */
+  /** The request may be large, because it can contain a cluster map or a list of chunks. */
   readonly isLarge?: true;
 }
 
@@ -49,6 +49,8 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   repair: { roles: ADMINS, audit: ({ since }) => (since === 0 ? { what: "repair" } : undefined) },
   confirmRestore: { roles: ADMINS, command: () => "confirm-restore" },
   confirmClock: { roles: ADMINS, command: () => "confirm-clock" },
+  giveUp: { roles: ADMINS, audit: ({ path }) => ({ what: "give up a damaged record", path }) },
+  reinstate: { roles: ADMINS, isLarge: true, audit: ({ path }) => ({ what: "reinstate a version", path }) },
   bucketNames: { roles: READERS },
   auditRequests: { roles: ["gateway"] },
   purge: { roles: ADMINS }, // the DataNode audits it itself, because that depends on how far the purge is

@@ -13,6 +13,7 @@ import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } fr
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { wayOf } from "./launch.ts";
 import { answering, filesIn, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
+import { recordFindings } from "./records.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
 
@@ -33,6 +34,7 @@ export function copyFindings(observations: Observations): readonly DoctorFinding
     ...awayCopies(observations, live, away),
     ...cutOff(observations, live),
     ...copiesToCome(observations),
+    ...recordFindings(observations),
     ...lostFiles(observations),
     ...thinFiles(observations),
     ...sameNames(observations),
@@ -182,11 +184,9 @@ function lostFiles({ files, lost = [], status, backups = [] }: Observations): re
 function restoreHints(lost: readonly LostVersion[], backups: readonly BackupStatus[]): readonly string[] {
   const backup = newestBackup(backups) ?? backups[0];
   if (backup === undefined) return [];
-  const hints = lost.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, isCurrent }) => {
+  const hints = lost.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path }) => {
     const command = shellCommand`qdfs restore-backup --from ${targetWords(backup)} --backup-key FILE ${path}`;
-    return isCurrent
-      ? `${command}   # repairs the file, if the backup has this content`
-      : `${command} --into /recovered   # copies the versions that the backup has`;
+    return `${command}   # repairs the file, if the backup has this content`;
   });
   return [...new Set(hints)];
 }

@@ -68,6 +68,10 @@ export interface FileObservations {
   readonly checked: number;
   readonly isAll: boolean;
   readonly thin: readonly ThinFile[];
+  /** Listed files whose record is damaged on all replicas. Undefined if there are none. */
+  readonly damaged?: readonly Path[];
+  /** Listed files whose record no replica can find. Undefined if there are none. */
+  readonly missing?: readonly Path[];
   /** Files with a chunk that has no copy, and fewer than k shards within reach. Undefined: none. */
   readonly fewShards?: readonly Path[];
   /** Undefined if there are none. */
@@ -117,6 +121,8 @@ export interface Observations {
   readonly files: FileObservations | undefined;
   /** The lost versions of the files that alarms name. Undefined: they were not checked. */
   readonly lost?: readonly LostVersion[] | undefined;
+  /** The registers that alarms name, and that are damaged on all replicas. */
+  readonly damagedRecords?: readonly Path[] | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
   /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */

@@ -58,6 +58,7 @@ export class Tally {
   /** The nodes in `#no` that answered ACCESS_DENIED. */
   readonly #denying = new Set<NodeNumber>();
   /** The nodes in `#no` whose disks are full. */
+  #hasDamage = false;
   readonly #full = new Set<NodeNumber>();
   /** The node in `#no` that was never asked. */
   #skipped: NodeNumber | undefined;
@@ -78,6 +79,7 @@ export class Tally {
     this.#no.set(node, cause);
     if (code === "ACCESS_DENIED") this.#denying.add(node);
     if (code === "STORAGE_FULL") this.#full.add(node);
+    if (code === "CORRUPT" || code === "DATA_DIR_UNUSABLE") this.#hasDamage = true;
   }
 
   /** Counts a node that is not asked as a no. It is not blamed for a lost vote. */
@@ -156,7 +158,7 @@ export class Tally {
     }
     const { need, of, got, causes } = worst ?? { need: 0, of: 0, got: 0, causes: [] };
     const counts = `${what} needs ${need} of ${of}, got ${got} (${causes.join("; ")})`;
-    const details = { need, of, got, causes };
+    const details = { need, of, got, causes, ...(this.#hasDamage && { hasDamage: true }) };
     const full = this.#fullNodes()
       .toSorted((a, b) => a - b)
       .map(nodeName);

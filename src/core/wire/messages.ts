@@ -3049,6 +3049,27 @@ export interface BucketNamesReply {
   readonly more: boolean;
 }
 
+export interface GiveUpRequest {
+  readonly path: Path;
+}
+
+export interface GiveUpReply {
+  /** false: the record is absent, or a replica has it intact */
+  readonly changed: boolean;
+  /** the version that is current now; 0: none */
+  readonly version: number;
+}
+
+export interface ReinstateRequest {
+  readonly path: Path;
+  /** its chunks have been uploaded for this file */
+  readonly version: Version;
+  /** the inline bytes */
+  readonly content: Uint8Array;
+}
+
+export type ReinstateReply = Readonly<Record<never, never>>;
+
 export interface PutFileRequest {
   /** in every request, a missing "/" at the beginning is added */
   readonly path: Path;
@@ -3513,6 +3534,10 @@ export interface Messages {
   readonly ConfirmRestoreReply: ConfirmRestoreReply;
   readonly BucketNamesRequest: BucketNamesRequest;
   readonly BucketNamesReply: BucketNamesReply;
+  readonly GiveUpRequest: GiveUpRequest;
+  readonly GiveUpReply: GiveUpReply;
+  readonly ReinstateRequest: ReinstateRequest;
+  readonly ReinstateReply: ReinstateReply;
   readonly PutFileRequest: PutFileRequest;
   readonly PutFilePiece: PutFilePiece;
   readonly DeleteFileRequest: DeleteFileRequest;

@@ -74,7 +74,11 @@ export class Archive {
   }
 
   async #store(path: Path, version: Version, counter: number): Promise<boolean> {
-    const content = await this.#contentOf(path, version);
+    return await this.write(path, { version, content: await this.#contentOf(path, version) }, counter);
+  }
+
+  /** Like `store`, for one version whose inline bytes the caller has. */
+  async write(path: Path, { version, content }: ArchivedVersion, counter: number): Promise<boolean> {
     const put = { version: toArchive(version), content, upload: path };
     const operation = { stamp: counter, random: version.operation.random };
     return (await this.#change(archivedName(path, version.version), operation, { put })) === "";

@@ -11,6 +11,7 @@ import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { withoutLock } from "../../core/cluster/retention/locks.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { newestArchived } from "../../core/register/archived.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
@@ -20,7 +21,20 @@ import { mustStay } from "../../core/register/history.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { leasesOfCurrent } from "../../core/register/leases.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
-import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Share, Version } from "../../core/wire/messages.ts";
+import type {
+  Copy,
+  GiveUpReply,
+  Head,
+  Lease,
+  Mutate,
+  Mutated,
+  Precondition,
+  Put,
+  ReinstateRequest,
+  Settled,
+  Share,
+  Version,
+} from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -33,6 +47,8 @@ import { ContentSource } from "./content-source.ts";
 import type { DroppedVersions } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
+import { giveUp } from "./give-up.ts";
+import { reinstate } from "./reinstate.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
 import { Settler } from "./settler.ts";
 
@@ -132,6 +148,14 @@ export class Coordinator {
   /** Makes an upload another owner of chunks. @throws QdfsError CHUNKS_MISSING, STORAGE_FULL */
   share(share: Share): Promise<void> {
     return this.#parts.chunks.confirm(share.path, share, share.from);
+  }
+
+  giveUp(path: Path, store: NodeStore): Promise<GiveUpReply> {
+    return giveUp({ ...this.#parts, store }, path);
+  }
+
+  async reinstate(request: ReinstateRequest): Promise<void> {
+    await reinstate(this.#parts, request);
   }
 
   settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {

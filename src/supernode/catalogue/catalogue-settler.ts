@@ -16,6 +16,7 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import { configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
 import { type Configuration, Want } from "../../core/wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
@@ -85,14 +86,27 @@ export class CatalogueSettler {
    */
   async #fetchHead(pending: PendingFile, candidate: Candidate): Promise<void> {
     const configuration = this.#configuration(pending);
+    let hasMetDamage = false;
     for (const node of this.#order([...candidate.reporters])) {
       const body = { read: { path: pending.path, want: Want.HEAD, version: 0 } };
       const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
       const held = answer?.held;
       if (held) this.#catalogue.recordHeld(pending.path, node, held);
       if (pending.headless !== candidate) return; // the head has arrived, or a newer ballot
+      if (held && isDamagedEverywhere([held], 1)) hasMetDamage = true;
     }
-    await this.#settle(pending);
+    if (hasMetDamage && (await this.#isBeyondRepair(pending))) this.#catalogue.recordDamaged(pending, candidate.ballot);
+    else await this.#settle(pending);
+  }
+
+  async #isBeyondRepair(pending: PendingFile): Promise<boolean> {
+    const configuration = this.#configuration(pending);
+    const read = { path: pending.path, want: Want.HEAD, version: 0 };
+    const ask = (node: NodeNumber) =>
+      this.#nodes.call(node, configuration.number, { read }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
+    const answers = await Promise.all(replicasOf(configuration).map(ask));
+    const copies = answers.flatMap((answer) => answer?.held ?? []);
+    return isDamagedEverywhere(copies, answers.length);
   }
 
   async #settle(pending: PendingFile): Promise<void> {

@@ -18,7 +18,9 @@ import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import { CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
+import { headAlone, NO_VERSION } from "../../core/register/head.ts";
 import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
+import { headCodec } from "../../core/wire/codec.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
 import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
@@ -168,6 +170,30 @@ export class Catalogue {
   recordSettled(path: Path, { ballot, head }: Pick<Held, "ballot" | "head">): void {
     if (isAbsent(ballot)) return;
     this.#report(path, undefined, ballot, true, head);
+    this.commit();
+  }
+
+  /**
+   * Lists a chosen change whose head no replica can read, because it would otherwise keep listings incomplete for ever. The file
+   * must look neither deleted nor empty, or a program that copies the store would destroy its own good copy.
+   * @throws QdfsError like `commit`
+   */
+  recordDamaged(pending: PendingFile, ballot: Ballot): void {
+    const { path, partition } = pending;
+    if (this.#pending.get(path) !== pending) return;
+    const before = this.#store.entry(path);
+    const atMs = Math.round(this.#runtime.clock.wallMs());
+    const unknown = {
+      version: (before?.version ?? 0) + 1,
+      tombstone: false,
+      sizeBytes: 1,
+      writtenAtMs: atMs,
+      modifiedAtMs: atMs,
+    };
+    const placeholder = summarizeHead(headCodec.encode(headAlone({ ...NO_VERSION, ...unknown })));
+    const file = before?.tombstone === false ? { ...before, ballot } : listedFile(path, partition, ballot, placeholder);
+    const report = { ballot, node: undefined, chosen: true, file };
+    if (pending.add(report, configurationOf(this.#map(), partition))) this.#ready.add(pending);
     this.commit();
   }
 

@@ -5,7 +5,8 @@ import { withOldNames } from "../../../client/old-names.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts";
-import { parseFilePath } from "../../../core/base/path.ts";
+import { parseFilePath, parseName } from "../../../core/base/path.ts";
+import { isInternalName, isRegisterName } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -28,6 +29,10 @@ export class RepairCommand extends ClientCommand {
       The cluster is also self-healing: readers report bad copies, DataNodes catch up, and \`qdfs scrub\` finds corruption in
       files that nobody reads.
 
+      --give-up permanently deletes a record that is damaged on all replicas, with its versions and their locks, so that the name
+      can be used again. Older versions that are intact remain. PATH may also be an internal name that \`qdfs doctor\` prints. See
+      docs/operations/damaged-database.md.
+
       The exit code is 9 if something could not be repaired, and 5 if a DataNode does not answer.
     `,
     examples: [
@@ -38,13 +43,36 @@ export class RepairCommand extends ClientCommand {
   });
 
   readonly node = Option.String("--node", { description: "ID repair only the copies on this DataNode, as in dn-2" });
+  readonly giveUp = Option.Boolean("--give-up", {
+    description: "permanently delete the record of PATH if no DataNode has an intact copy; all replicas must answer",
+  });
   readonly remote = Option.String({ name: "PATH", required: false });
 
   override async run(output: Output): Promise<Exit> {
+    if (this.giveUp) return await this.#giveUp(output);
     const path = this.remote === undefined ? undefined : parseFilePath(this.remote);
     return await this.withClient(async (client) => {
       const worst = path === undefined ? await this.#all(client, output) : await this.#one(client, output, path);
       if (worst !== undefined) throw worst;
+      return Exit.DONE;
+    });
+  }
+
+  async #giveUp(output: Output): Promise<Exit> {
+    const { remote } = this;
+    if (remote === undefined || this.node !== undefined)
+      throw new QdfsError("BAD_USAGE", "--give-up needs a PATH, and cannot be combined with --node");
+    const path = isInternalName(remote) && isRegisterName(remote) ? remote : parseName(remote);
+    const name = JSON.stringify(path);
+    return await this.withClient(async (client) => {
+      const { changed, version } = await client.records.giveUp(path);
+      if (!changed && version === 0) throw new QdfsError("NOT_FOUND", `${name} does not exist`, { path });
+      if (!changed)
+        throw new QdfsError("WRONG_STATE", `nothing was given up, because a DataNode has an intact record of ${name}`, {
+          hint: "`qdfs doctor` names versions whose content is lost",
+        });
+      const left = version === 0 ? "nothing of it remains" : `the older version ${version} is current now`;
+      output.row({ path, version }, `gave up the damaged record of ${name}; ${left}`);
       return Exit.DONE;
     });
   }

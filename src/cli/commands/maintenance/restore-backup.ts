@@ -19,7 +19,7 @@ export class RestoreBackupCommand extends WriteCommand {
       With --from, restores a backup of \`qdfs backup --to\` into a running store: everything, or the bucket, directory or file
       PATH. It never deletes. Missing files return with their versions, and a file that differs is replaced only with
       --overwrite. After an interruption, the same command continues. If the backup is damaged, the command restores all that is
-      intact, names the rest, and fails.
+      intact, names the rest, and fails. It also repairs versions that the store has lost or cannot read.
 
       New buckets get their saved settings and policies. A store that replaces the saved one also gets the saved users and S3
       keys, except the root key, and its empty buckets and declared users yield to the saved ones. Other buckets and users stay as
@@ -55,6 +55,12 @@ export class RestoreBackupCommand extends WriteCommand {
   readonly overwrite = Option.Boolean("--overwrite", {
     description: "also restore files that differ, by writing the saved content as a new version",
   });
+  readonly replaceDamaged = Option.Boolean("--replace-damaged", {
+    description: "give up the records of saved files that no DataNode can read, and restore them; --overwrite implies this",
+  });
+  readonly settings = Option.Boolean("--settings", {
+    description: "restore the settings and policies even of buckets that are in use, undoing changes since the backup",
+  });
   readonly users = Option.Boolean("--users", {
     description:
       "restore users and keys even into a store that is in use, including those revoked since the backup; --no-users restores none",
@@ -86,8 +92,12 @@ export class RestoreBackupCommand extends WriteCommand {
 
   override async run(output: Output): Promise<Exit> {
     const { from, at, generation, into, overwrite, users, acceptWiderAccess, endpointUrl, profile, dryRun, data } = this;
+    const { replaceDamaged, settings } = this;
     if (from === undefined)
-      refuseFlags({ at, generation, into, overwrite, users, acceptWiderAccess, endpointUrl, profile }, "needs --from TARGET");
+      refuseFlags(
+        { at, generation, into, overwrite, replaceDamaged, settings, users, acceptWiderAccess, endpointUrl, profile },
+        "needs --from TARGET",
+      );
     if (from === undefined && !this.activate) return await this.#restoreSuperNode(output);
     refuseFlags({ data }, "is for the state of a SuperNode. A whole backup is restored into a running store");
     const { keyFile, oldKeyFile } = this;
@@ -100,6 +110,7 @@ export class RestoreBackupCommand extends WriteCommand {
     if (from === undefined) return await this.#asAdministrator((admin) => runActivation(admin, path, dryRun === true, output));
 
     refuseFlags({ activate: this.activate }, "is a step of its own: run it without --from, after you have checked the restore");
+    if (into !== undefined) refuseFlags({ settings }, "cannot be combined with --into");
     if (at !== undefined) refuseFlags({ generation }, "cannot be combined with --at");
     if (generation !== undefined && !/^\d{1,8}$/.test(generation))
       throw new QdfsError(
@@ -114,6 +125,8 @@ export class RestoreBackupCommand extends WriteCommand {
       path,
       into: into === undefined ? undefined : parseDirectoryPath(into),
       overwrite,
+      replaceDamaged,
+      settings,
       users,
       acceptWiderAccess,
       dryRun,

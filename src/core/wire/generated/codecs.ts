@@ -5718,6 +5718,70 @@ function writeBucketNamesReply(w: DirectWriter, m: Message): void {
   if (m.names != null) for (const value of m.names) w.uint32(10).string(value);
   if (m.more != null) w.uint32(16).bool(m.more);
 }
+function readGiveUpRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeGiveUpRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+}
+function readGiveUpReply(r: StrictReader, outer: number): Message {
+  const m: Message = { changed: false, version: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.changed = r.bool(); break;
+      case 16: m.version = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeGiveUpReply(w: DirectWriter, m: Message): void {
+  if (m.changed != null) w.uint32(8).bool(m.changed);
+  if (m.version != null) w.uint32(16).uint64(m.version);
+}
+function readReinstateRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", version: null, content: NO_BYTES };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 18: m.version = m.version == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.version, readVersion); break;
+      case 26: m.content = r.bytes(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.version === null) throw new MayBeInPieces("missing required 'version'");
+  return m;
+}
+function writeReinstateRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  { w.uint32(18).fork(); writeVersion(w, m.version); w.ldelim(); }
+  if (m.content != null) w.uint32(26).bytes(m.content);
+}
+function readReinstateReply(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReinstateReply(_w: DirectWriter, _m: Message): void {}
 function readPutFileRequest(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", content: NO_BYTES, ifAbsent: false, ifVersion: 0, ifVersionId: "", ack: 0, contentType: "", metadata: {}, modifiedAtMs: 0, mode: 0, modifiedNs: 0, hasModifiedAt: false, link: false, by: "", checksum: "" };
   while (r.pos < r.len) {
@@ -6371,6 +6435,10 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ConfirmRestoreReply: { read: readConfirmRestoreReply, write: writeConfirmRestoreReply },
   BucketNamesRequest: { read: readBucketNamesRequest, write: writeBucketNamesRequest },
   BucketNamesReply: { read: readBucketNamesReply, write: writeBucketNamesReply },
+  GiveUpRequest: { read: readGiveUpRequest, write: writeGiveUpRequest },
+  GiveUpReply: { read: readGiveUpReply, write: writeGiveUpReply },
+  ReinstateRequest: { read: readReinstateRequest, write: writeReinstateRequest },
+  ReinstateReply: { read: readReinstateReply, write: writeReinstateReply },
   PutFileRequest: { read: readPutFileRequest, write: writePutFileRequest },
   PutFilePiece: { read: readPutFilePiece, write: writePutFilePiece },
   DeleteFileRequest: { read: readDeleteFileRequest, write: writeDeleteFileRequest },

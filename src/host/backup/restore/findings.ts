@@ -85,10 +85,11 @@ function providersOnlyIn(one: Stores["saved"], other: Stores["saved"]): readonly
 }
 
 export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Placement): readonly string[] {
-  return plans.flatMap(({ name, isNew, settings, differences, replaced }) => {
+  return plans.flatMap(({ name, isNew, isForced, settings, differences, replaced }) => {
     const subject = `the bucket ${JSON.stringify(name)}`;
     if (differences.length > 0)
       return `${subject} keeps its own settings, which differ from the saved ones in ${andList(differences)}`;
+    if (isForced && replaced.length > 0) return `${subject} gets the saved settings, which changes its ${andList(replaced)}`;
     if (replaced.length > 0)
       return `${subject} is empty, so the saved settings replace its own, which differ in ${andList(replaced)}`;
     const hasLockedCopies = isNew && from !== to && settings.objectLock !== undefined;

@@ -46,11 +46,18 @@ export function planFile(
   settings: BucketSettings,
   overwrite: boolean,
   nowMs: number,
+  isOlder = false,
 ): FilePlan {
   const storedIds = idsOf(stored);
-  const state = classifyFile(versions, stored, storedIds, settings, nowMs);
+  const state = isOlder ? fallenBack(versions, stored, settings) : classifyFile(versions, stored, storedIds, settings, nowMs);
   const action = actionFor(state, path, overwrite);
   return { ...action, skippedVersions: countSkipped(versions, action.steps, storedIds) };
+}
+
+/** A file that has lost its latest changes (lost-versions.ts) gets them again. */
+function fallenBack(versions: readonly SavedVersion[], [top]: readonly Version[], settings: BucketSettings): FileState {
+  const remaining = historySteps(versions, settings).filter(({ version }) => version.version > (top?.version ?? 0));
+  return { kind: "unfinished", remaining };
 }
 
 function classifyFile(
@@ -106,7 +113,7 @@ function stepOnTop(version: SavedVersion): Step {
 }
 
 /** The IDs that these versions have in the store, and those that they had before they were restored or imported. */
-function idsOf(stored: readonly Version[]): ReadonlySet<string> {
+export function idsOf(stored: readonly Version[]): ReadonlySet<string> {
   return new Set(stored.flatMap((one) => [ownId(storedId(one)), ...originsIn(one.headers).map(({ versionId }) => versionId)]));
 }
 
@@ -152,7 +159,7 @@ function remainingSteps(history: readonly Step[], stored: readonly Version[]): r
   return areRestored ? history.slice(next + markers.length) : [];
 }
 
-function isSameContent(stored: Version, saved: SavedVersion): boolean {
+export function isSameContent(stored: Version, saved: SavedVersion): boolean {
   if (stored.tombstone || stored.sizeBytes !== saved.sizeBytes) return false;
   return stored.checksum !== "" && saved.checksum !== "" ? stored.checksum === saved.checksum : etagOf(stored) === etagOf(saved);
 }

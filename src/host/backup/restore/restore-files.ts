@@ -1,6 +1,7 @@
 /** Writes saved files into a store, many at a time. Every write is conditional, so no other writer loses anything. */
 
 import type { Client } from "../../../client/client.ts";
+import { damagedRecordIn } from "../../../client/files/damaged-record.ts";
 import type { VersionId } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
@@ -22,6 +23,7 @@ import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../fron
 import { isPublicObject } from "../../../frontends/s3-protocol/canned-acl.ts";
 import type { Line, ListReference, SavedVersion } from "../format/records.ts";
 import { bucketIn, type Placement, placed } from "../settings/placement.ts";
+import { findLostRecords, findUnreadable, type LostRecords, NOTHING_LOST } from "./lost-versions.ts";
 import { PieceReader } from "./piece-reader.ts";
 import { expiringRule, type FilePlan, planFile, type Step } from "./plan-file.ts";
 import { isDamage, type Source, selectedLines } from "./selection.ts";
@@ -80,6 +82,8 @@ export interface FileJob extends Source {
   readonly isReplacement: boolean;
   readonly by: string;
   readonly overwrite: boolean;
+  /** Whether records that are damaged on all replicas are given up. */
+  readonly replaceDamaged: boolean;
   readonly dryRun: boolean;
   readonly events: FileEvents;
 }
@@ -107,7 +111,8 @@ export class FileRestore {
       const check = async (line: Line): Promise<void> => {
         const path = placed(placement, line.path);
         const ruleFor = ({ steps }: FilePlan) => expiringRule(settings, path, steps, client.timeMs());
-        const rule = ruleFor(this.#plan(line, path, [])) && ruleFor(this.#plan(line, path, await this.#stored(path)));
+        const rule =
+          ruleFor(this.#plan(line, path, [])) && ruleFor(this.#plan(line, path, await this.#stored(path).catch(noneIfDamaged)));
         if (rule === undefined) return;
         const why = `the lifecycle rule ${JSON.stringify(rule.id)} would delete ${JSON.stringify(path)} again`;
         throw new QdfsError("WRONG_STATE", `nothing was restored, because ${why}`, {
@@ -139,7 +144,7 @@ export class FileRestore {
       let mustRead = !isEmpty || isMarker(path);
       try {
         await retry({ limit: TRIES_MAX, on: isTransient, between: backoff(runtime, 100, 2_000) }, async () => {
-          const stored = mustRead ? await this.#stored(path) : [];
+          const stored = mustRead ? await this.#storedWithoutDamage(path) : [];
           mustRead = true;
           await this.#restore(line, path, stored);
         });
@@ -193,20 +198,50 @@ export class FileRestore {
     return Array.fromAsync(storedVersions(this.#job, path));
   }
 
+  /** The head and each archived version have records of their own. Each is given up at most once. */
+  async #storedWithoutDamage(path: Path): Promise<readonly Version[]> {
+    const { client, replaceDamaged, dryRun } = this.#job;
+    for (const givenUp = new Set<Path>(); ; ) {
+      try {
+        return await this.#stored(path);
+      } catch (error) {
+        const record = damagedRecordIn(error);
+        if (record === undefined || givenUp.has(record)) throw error;
+        if (!replaceDamaged)
+          throw new QdfsError(
+            "CORRUPT",
+            "the file's record is damaged, and may hold newer versions or locks; add --replace-damaged to replace it",
+          );
+        if (dryRun) return [];
+        await client.records.giveUp(record);
+        givenUp.add(record);
+      }
+    }
+  }
+
   #settings(path: Path): BucketSettings {
     return this.#job.buckets.get(bucketIn(path)) ?? NO_SETTINGS;
   }
 
-  #plan(line: Line, path: Path, stored: readonly Version[]): FilePlan {
+  #plan(line: Line, path: Path, stored: readonly Version[], isOlder = false): FilePlan {
     const { client, overwrite, isReplacement } = this.#job;
     const settings = this.#settings(path);
     const mayCloseWindow = isReplacement && settings.keep?.isOwn;
-    return planFile(line, stored, mayCloseWindow ? { ...settings, keep: undefined } : settings, overwrite, client.timeMs());
+    return planFile(
+      line,
+      stored,
+      mayCloseWindow ? { ...settings, keep: undefined } : settings,
+      overwrite,
+      client.timeMs(),
+      isOlder,
+    );
   }
 
   async #restore(line: Line, path: Path, stored: readonly Version[]): Promise<void> {
     const { events, dryRun } = this.#job;
-    const { repair, difference, skippedVersions, ...plan } = this.#plan(line, path, stored);
+    const lost = await this.#lostRecords(line, path, stored);
+    const expected = [...stored, ...lost.versions.map(({ wanted }) => wanted)];
+    const { repair, difference, skippedVersions, ...plan } = this.#plan(line, path, expected, lost.isOlder);
     if (difference === undefined) this.#requireHistory(path, skippedVersions);
     const isDamaged = repair !== undefined && (await this.#damageOf(path, stored[0])) !== undefined;
     const steps = isDamaged ? [repair] : plan.steps;
@@ -218,18 +253,47 @@ export class FileRestore {
     // A put shares chunks with the version that it replaces, so only a read proves that the repair has worked.
     const damage = isDamaged && isWhole && !dryRun ? await this.#damageOf(path, top) : undefined;
     if (damage !== undefined) throw new QdfsError("CORRUPT", `the file was written again, but is still unreadable: ${damage}`);
+    const healedCount = await this.#reinstate(line, path, stored, lost, steps.length > 0 && isWhole);
     events.advance?.(bytesOf(line.versions) - (dryRun ? 0 : bytesOf(steps.map(({ version }) => version))));
     counts.skippedVersions += skippedVersions;
     if (difference !== undefined || !isWhole || (skippedVersions > 0 && !isMarker(path))) this.#noteGap(line.path);
     if (difference !== undefined) {
       counts.differing += 1;
       events.fail(path, new QdfsError("ALREADY_EXISTS", `the file ${difference}; add --overwrite or --into to restore it`));
-    } else if (steps.length === 0) counts.unchanged += one;
+    } else if (steps.length + healedCount === 0) counts.unchanged += one;
     else if (isWhole) {
       counts.files += one;
       this.#noteDates(path, stored, steps);
       events.restored?.(path);
     }
+  }
+
+  async #lostRecords(line: Line, path: Path, stored: readonly Version[]): Promise<LostRecords> {
+    const { client, generation } = this.#job;
+    const isSameFile = path === line.path && client.map.clusterId === generation.clusterId;
+    return isSameFile ? await findLostRecords(client, line, stored) : NOTHING_LOST;
+  }
+
+  /** Puts lost and unreadable old versions back into their places, and returns their number. */
+  async #reinstate(line: Line, path: Path, stored: readonly Version[], lost: LostRecords, hasNewTop: boolean): Promise<number> {
+    const { client, dryRun, events } = this.#job;
+    const versions = [...lost.versions, ...(await findUnreadable(client, path, line, stored.slice(hasNewTop ? 0 : 1)))];
+    for (const { saved, wanted } of versions) {
+      try {
+        if (!dryRun) await client.records.reinstate(path, wanted, await this.#pieces.content(saved));
+        const why = dryRun || wanted.tombstone ? undefined : await this.#damageOf(path, wanted);
+        if (why !== undefined) throw new QdfsError("CORRUPT", why);
+        this.#counts.versions += 1;
+        this.#counts.sizeBytes += saved.sizeBytes;
+      } catch (error) {
+        if (!(error instanceof QdfsError && (isDamage(error) || error.code === "NOT_ALLOWED"))) throw error;
+        // The version that this restore has just superseded is no failure. Older servers cannot reinstate it.
+        if (wanted === stored[0] && error.code === "NOT_ALLOWED") continue;
+        this.#noteGap(line.path);
+        events.fail(path, new QdfsError(error.code, `the old version ${saved.versionId} is not restored: ${error.message}`));
+      }
+    }
+    return versions.length;
   }
 
   /** Writes the versions in order, and reports those that are damaged in the backup. `top` is the current version after that. */
@@ -310,6 +374,11 @@ function headersOf(version: SavedVersion, { objectLock }: BucketSettings): Versi
   const origin = { versionId: ownId(version), modifiedAt: new Date(version.writtenAtMs).toISOString() };
   const withOrigin = { ...headers, ...originHeaders(origin, originsIn(version.headers), headers) };
   return textBytes(withOrigin) <= HEADERS_BYTES_MAX ? withOrigin : saved;
+}
+
+function noneIfDamaged(error: unknown): readonly Version[] {
+  if (damagedRecordIn(error) === undefined) throw error;
+  return [];
 }
 
 function bytesOf(versions: readonly SavedVersion[]): number {

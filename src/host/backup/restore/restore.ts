@@ -47,6 +47,10 @@ export interface RestoreOptions {
   readonly path?: Path | undefined;
   readonly into?: Path | undefined;
   readonly overwrite?: boolean | undefined;
+  /** Whether records that are damaged on all replicas are given up. `overwrite` implies it. */
+  readonly replaceDamaged?: boolean | undefined;
+  /** Whether buckets that are in use get their saved settings and policies, too. */
+  readonly settings?: boolean | undefined;
   /** Whether keys and users are restored. For the default, see situation.ts. */
   readonly users?: boolean | undefined;
   readonly acceptWiderAccess?: boolean | undefined;
@@ -80,7 +84,7 @@ export async function restoreStore(
   events: RestoreEvents,
 ): Promise<RestoreResult> {
   const { client, runtime, by } = admin;
-  const { overwrite = false, dryRun = false } = options;
+  const { overwrite = false, replaceDamaged = overwrite, dryRun = false } = options;
   const saved = parseSavedSettings(source.generation.settings);
   for (const text of pinWarnings(source.generation)) events.warn(text);
   const placement = await checkedPlacement(source, saved, options, events);
@@ -112,7 +116,7 @@ export async function restoreStore(
   const buckets = new Map(plans.map(({ name, settings }) => [name, settings]));
   const isEmpty = !(await hasFiles(stores, placement.to));
   const destination = { client, runtime, by, buckets, refused, isEmpty, isReplacement };
-  const files = new FileRestore({ ...source, ...destination, placement, overwrite, dryRun, events });
+  const files = new FileRestore({ ...source, ...destination, placement, overwrite, replaceDamaged, dryRun, events });
   await files.requireNothingExpires();
   const filled = (await findFilledBuckets(source, placement)).filter((name) => !refused.has(name));
   const access = await comparePlannedAccess(stores, plans, filled, withUsers ? identities : undefined);

@@ -24,7 +24,7 @@ export interface Situation extends BucketRules {
 export async function situationOf(
   stores: Stores,
   source: Source,
-  options: { readonly into?: Path | undefined; readonly users?: boolean | undefined },
+  options: { readonly into?: Path | undefined; readonly users?: boolean | undefined; readonly settings?: boolean | undefined },
 ): Promise<Situation> {
   const { client, runtime, provisioned } = stores;
   const { clusterId, startedAtMs } = source.generation;
@@ -35,7 +35,15 @@ export async function situationOf(
   const isUnusedStore = !isSameStore && (await isUnused(stores));
   const hadOlderFiles = isBeforeTakeOver && (record.hadOlderFiles ?? (await hasFiles(stores, ROOT, startedAtMs)));
   const olderUsers = record.users && record.users.savedAtMs < startedAtMs ? record.users : undefined;
-  const common = { isSameStore, isBeforeTakeOver, isReplacement, isUnusedStore, hadOlderFiles, olderUsers };
+  const common = {
+    isSameStore,
+    isBeforeTakeOver,
+    isReplacement,
+    isUnusedStore,
+    hadOlderFiles,
+    olderUsers,
+    withSettings: options.settings === true,
+  };
   if (!isReplacement) {
     const withUsers = options.users ?? isUnusedStore;
     return { ...common, withUsers, replacesUsers: withUsers && isUnusedStore && provisioned.hasAllUsers };

@@ -1,5 +1,6 @@
 /** Reads the versions of one file from the store, and saves the content that the backup does not have yet. */
 import type { Client } from "../../../client/client.ts";
+import { hasMetDamage } from "../../../client/files/damaged-record.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
@@ -8,7 +9,7 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { BufferPool } from "../../../core/base/memory/buffer-pool.ts";
 import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
 import { RACE_ATTEMPTS_MAX } from "../../../core/limits.ts";
-import { Kind, type Version } from "../../../core/wire/messages.ts";
+import { Kind, type NameEntry, type Version } from "../../../core/wire/messages.ts";
 import { hasBegun, idOf } from "../../../frontends/buckets/versions.ts";
 import { PIECE_BYTES_MAX, type Piece, type SavedVersion } from "../format/records.ts";
 import type { PackWriter } from "./pack-writer.ts";
@@ -22,6 +23,8 @@ const RETRIED_CODES: readonly (ErrorCode | undefined)[] = ["NOT_FOUND", "CONFLIC
 
 export interface ChangedFile {
   readonly path: string;
+  /** What the listing has shown. */
+  readonly entry: NameEntry;
   readonly periods: Periods;
   readonly rewind: Rewind;
   /** The versions that earlier runs have saved. */
@@ -55,13 +58,13 @@ export class FileSaver {
   /** Starts again if a version disappears or the store stalls during the read. @throws QdfsError of the store or the target */
   save(file: ChangedFile): Promise<SavedFile> {
     const known = new Map(file.known.map((saved) => [contentId(saved.random, saved), saved.pieces]));
-    const on = (error: unknown): boolean => RETRIED_CODES.includes(codeOf(error));
+    const on = (error: unknown): boolean => RETRIED_CODES.includes(codeOf(error)) && !hasMetDamage(error);
     return retry({ limit: RACE_ATTEMPTS_MAX, on }, (tries) => this.#saveOnce(file, known, file.hasNewContent || tries > 1));
   }
 
   /** `opensFirst` reads the head with the content, which is a single request for a small file, and cannot lose a race. */
   async #saveOnce(
-    { path, periods, rewind }: ChangedFile,
+    { path, entry, periods, rewind }: ChangedFile,
     known: Map<string, readonly Piece[]>,
     opensFirst: boolean,
   ): Promise<SavedFile> {
@@ -70,6 +73,9 @@ export class FileSaver {
     const versions: SavedVersion[] = [];
     let problem: string | undefined;
     const present = isAll ? [current.version] : await this.#presentVersions(path, periods);
+    const mayBeLost = (present[0]?.version ?? 0) < entry.version && (!entry.deleted || known.size > 0);
+    if (mayBeLost && (await this.#client.records.isMissing(entry)))
+      throw new QdfsError("CORRUPT", "the file is listed, but no DataNode can find its record; `qdfs doctor` says what to do");
     for (const version of visibleVersions(await rewind(present), periods)) {
       const id = contentId(version.operation.random, version);
       try {

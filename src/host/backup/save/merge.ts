@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Client } from "../../../client/client.ts";
+import { hasMetDamage } from "../../../client/files/damaged-record.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
@@ -33,6 +34,8 @@ const UNAVAILABLE_MAX = FILES_IN_FLIGHT;
 interface MergeParts {
   readonly client: Client;
   readonly lock: BackupLock;
+  /** Whether the store reports damage. The records of unchanged files are then read too, so that the run names those it hits. */
+  readonly hasDamage: boolean;
   readonly previous: EarlierLines;
   readonly interrupted: readonly EarlierLines[];
   readonly stored: StoredPacks;
@@ -120,7 +123,7 @@ export class Merge {
     const previous = await this.#parts.previous.seek(path, this.#onGone);
     if (previous !== undefined) earlier.push(previous);
     const line = earlier.find((one) => one.stamp !== "" && one.stamp === file.stamp && everyPiece(one, stored.isReusable));
-    return { file, previous, earlier, line };
+    return { file, previous, earlier, line: this.#parts.hasDamage ? undefined : line };
   }
 
   async #saveBatch(batch: readonly Item[]): Promise<void> {
@@ -156,6 +159,7 @@ export class Merge {
     try {
       const { versions, problem } = await this.#saver.save({
         path,
+        entry,
         periods,
         rewind,
         known,
@@ -167,7 +171,7 @@ export class Merge {
     } catch (error) {
       packs.throwIfFailed();
       if (!(error instanceof QdfsError)) throw error;
-      if (error.code !== "CORRUPT" && ++this.#unavailable >= UNAVAILABLE_MAX) throw error;
+      if (!hasMetDamage(error) && ++this.#unavailable >= UNAVAILABLE_MAX) throw error;
       onProblem({ path, why: error.message });
       return earlier.find((line) => everyPiece(line, stored.exists));
     }

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
@@ -40,6 +40,7 @@ import { findUnrestored } from "./unrestored.ts";
 
 const PROBLEMS_RECORDED = 1_000;
 const PASSES_MAX = 3;
+const DAMAGE_ALARMS: readonly string[] = ["corrupt", "damaged-database"];
 const NOTHING_EXPIRED: ExpiryResult = { expiredGenerations: 0, freedBytes: 0, retainedBytes: 0 };
 
 export interface SaveOptions extends RetentionRequest {
@@ -199,7 +200,9 @@ async function writeFiles(
     progress.advance(sizeBytes);
     options.onProgress?.();
   };
-  const merge = new Merge({ client, lock, stored, packs, lists, progress, onRead, onProblem, ...earlier });
+  const status = await client.status({ eventual: true }).catch(ignoreFailure);
+  const hasDamage = status?.raised.some(({ alarm }) => DAMAGE_ALARMS.includes(alarm.kind)) ?? false;
+  const merge = new Merge({ client, lock, hasDamage, stored, packs, lists, progress, onRead, onProblem, ...earlier });
   await merge.run(listStore(client, runtime, settings.buckets, snapshot));
   if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)

@@ -40,6 +40,8 @@ export interface BucketPlan {
   readonly replacesDeclared: boolean;
   /** The labels of the settings that somebody has chosen for an empty bucket, and that the saved ones replace. */
   readonly replaced: readonly string[];
+  /** Whether the bucket yields because the administrator has asked for that. */
+  readonly isForced: boolean;
   /** Why no file is restored into this bucket. */
   readonly refusal: QdfsError | undefined;
 }
@@ -49,6 +51,8 @@ export interface BucketRules {
   /** See restore/take-over.ts. */
   readonly isReplacement: boolean;
   readonly isUnusedStore: boolean;
+  /** The administrator has asked for the saved settings, because the store has lost its own. */
+  readonly withSettings: boolean;
   /** The store had files that are older than the backup, so its files are not just early writes of the saved store's programs. */
   readonly hadOlderFiles: boolean;
 }
@@ -100,12 +104,16 @@ export async function planBucket(
   const pair: Pair = { before, existing, wanted, chosenBy };
   const isNew = sources.some((source) => findBucket(saved, source)) && (await yields(buckets, pair, rules));
   const losses = new Set(origins.flatMap((origin) => weakerProtection(origin, isNew ? wanted : existing, placement)));
+  const isForced = isNew && rules.withSettings;
+  if (isForced && chosenBy !== "nobody" && weakerProtection(existing, wanted, placement).length > 0)
+    losses.add("is better protected by its present settings than by the saved ones");
   const chosen = isNew ? settings : (before ?? defaultSettings(0));
-  const versioned = rules.isReplacement ? await periodsFor(buckets, pair, isNew) : chosen.versioned;
+  const versioned = rules.isReplacement || isForced ? await periodsFor(buckets, pair, isNew) : chosen.versioned;
   const differences = isCopy ? [] : differencesOf(wanted, existing);
   return {
     name,
     isNew,
+    isForced,
     before,
     settings: { ...chosen, versioned: versioned ?? chosen.versioned },
     policy: wanted.policy,
@@ -114,7 +122,7 @@ export async function planBucket(
     losses: [...losses].map((loss) => `${subject} ${loss}`),
     differences: isNew ? [] : differences,
     replacesDeclared: isNew && declared !== undefined && differences.length > 0,
-    replaced: isNew && chosenBy === "somebody" ? differences : [],
+    replaced: isForced || (isNew && chosenBy === "somebody") ? differences : [],
     refusal: versioned === undefined ? lacksVersioning(name) : undefined,
   };
 }
@@ -138,6 +146,9 @@ function whoChose(
 /** Whether the bucket gets the saved settings and policy. */
 async function yields(buckets: Buckets, pair: Pair, rules: BucketRules): Promise<boolean> {
   const { chosenBy, existing, wanted } = pair;
+  // Nothing turns object lock off.
+  if (rules.withSettings && (settingsOf(wanted).objectLock !== undefined || pair.before?.objectLock === undefined))
+    return chosenBy !== "restore" || differencesOf(wanted, existing).length > 0;
   if (chosenBy === "restore") return false;
   // In a store that is in use, the declared settings of an empty bucket are somebody's choice.
   if (await isEmpty(buckets, pair))

@@ -1,0 +1,45 @@
+/** Findings about records that no replica can repair. */
+import type { Path } from "../base/ids.ts";
+import { typedName } from "../base/path.ts";
+import { fileOf, isInternalName } from "../base/register-name.ts";
+import { shellCommand } from "../base/shell.ts";
+import { formatMany } from "../base/units.ts";
+import { newestBackup, targetWords } from "../cluster/health/backup-status.ts";
+import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+
+const SCRUB = "qdfs scrub --until-done   # first, to find all damage; then follow docs/operations/damaged-database.md";
+
+export function recordFindings({ files, damagedRecords = [], backups = [] }: Observations): readonly DoctorFinding[] {
+  const backup = newestBackup(backups) ?? backups[0];
+  const restore = backup && shellCommand`qdfs restore-backup --from ${targetWords(backup)} --backup-key FILE --replace-damaged`;
+  const damaged = [...new Set([...(files?.damaged ?? []), ...damagedRecords])].sort();
+  const missing = files?.missing ?? [];
+  const found: DoctorFinding[] = [];
+  if (damaged.length > 0) {
+    const giveUps = (paths: readonly Path[], effect: string): string[] =>
+      paths.slice(0, DOCTOR_EXAMPLES_MAX).map((path) => `${shellCommand`qdfs repair --give-up ${nameOf(path)}`}   # ${effect}`);
+    const { settings = [], others = [] } = Object.groupBy(damaged, (path) =>
+      isInternalName(fileOf(path)) ? "settings" : "others",
+    );
+    const fix = [
+      SCRUB,
+      ...giveUps(settings, "deletes these settings or users, and any protection that they gave"),
+      ...(restore ? [`${restore}${settings.length > 0 ? "   # add --settings or --users for what you have given up" : ""}`] : []),
+      ...giveUps(others, "if no backup has it: permanently deletes the versions in this record"),
+    ];
+    const what = `no DataNode has an intact copy of ${formatMany(damaged.length, "damaged record")}`;
+    found.push(finding("damaged-records", "critical", what, { count: damaged.length, examples: damaged.map(nameOf), fix }));
+  }
+  if (missing.length > 0) {
+    const what = `no DataNode can find the record of ${formatMany(missing.length, "listed file")}, so a database may be damaged`;
+    found.push(
+      finding("missing-records", "critical", what, { count: missing.length, examples: missing.map(nameOf), fix: [SCRUB] }),
+    );
+  }
+  return found;
+}
+
+function nameOf(register: Path): string {
+  return isInternalName(register) ? register : typedName(register);
+}
