@@ -1,6 +1,6 @@
 /** The folders that a NAS adds to a share disturb nothing, and users' own data with such names is kept. */
 import { expect, test } from "bun:test";
-import { chmodSync, chownSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { bucketDirectories } from "../../src/cli/serve/minio-settings.ts";
@@ -16,6 +16,7 @@ import { ServedS3 } from "../frontends/s3/served.ts";
 import { useLightClusters } from "../support/light-clusters.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { hashesIn, MinioWriter } from "./minio/writer.ts";
+import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 
 useLightClusters();
 
@@ -65,6 +66,26 @@ test.if(process.geteuid?.() === 0)("a closed folder inside a bucket is skipped o
   } finally {
     process.seteuid(0);
   }
+});
+
+test.if(process.geteuid?.() === 0)("a DataNode starts although it cannot delete a NAS's index among its temporary files", () => {
+  const data = newDir();
+  chmodSync(dirname(data), 0o755);
+  chownSync(data, NOBODY, NOBODY);
+  const start = (): void => {
+    process.seteuid(NOBODY);
+    try {
+      DiskChunkFiles.open(data, undefined, "id");
+    } finally {
+      process.seteuid(0);
+    }
+  };
+  start();
+  const incoming = addFiles(join(data, "chunks/incoming"), ["left", "for-id/left", "for-id/@eaDir/index"]);
+  start();
+  expect(readdirSync(incoming, { recursive: true }).sort()).toEqual(["for-id", "for-id/@eaDir", "for-id/@eaDir/index"]);
+  addFiles(incoming, ["other/file"]);
+  expect(start).toThrow();
 });
 
 test("MinIO's deleted objects in a recycle bin do not stop a new store", () => {

@@ -72,6 +72,20 @@ test("a renewed certificate is used once its key is there, too", async () => {
   expect(runtime.waiting).toBe(0);
 });
 
+test("a certificate file that does not answer blocks nothing, and is used once it does", async () => {
+  const [first, second] = await Promise.all([made("0099"), made("00aa")]);
+  write(second);
+  const pipe = join(dir, "pipe.pem");
+  Bun.spawnSync(["mkfifo", pipe]);
+  const runtime = new FakeRuntime();
+  const renewed = Promise.withResolvers<{ cert: string }>();
+  const stop = watchCertificate(runtime, { ...files, cert: pipe }, { cert: first[0], key: first[1] }, renewed.resolve);
+  runtime.advance(60_000);
+  await Bun.spawn(["cp", files.cert, pipe]).exited;
+  expect(serialOf((await renewed.promise).cert)).toBe(serialOf(second[0]));
+  stop();
+});
+
 test("certificates and keys are read as people save them", async () => {
   const [cert, key] = (await made("0055")).map((pem) => `${pem.trimEnd()}\n`);
   write([`${cert}${ca}`, key]);

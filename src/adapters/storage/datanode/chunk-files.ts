@@ -409,7 +409,7 @@ function nameOf(chunk: ChunkId): string {
 /** Creates a directory. Returns undefined if the disk is full, because a DataNode must start then, too. */
 function madeIfRoom(directory: string): string | undefined {
   try {
-    mkdirSync(directory);
+    mkdirSync(directory, { recursive: true });
     return directory;
   } catch (error) {
     if (isOutOfSpace(error)) return undefined;
