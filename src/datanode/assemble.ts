@@ -80,6 +80,8 @@ export interface DataNodeParts {
   readonly rebalanceBytesPerSec?: number | undefined;
   /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;
+  /** Reports of databases that another program has replaced while they were open. */
+  readonly replacementNotes?: (() => readonly string[]) | undefined;
   readonly callers?: RecentCallers | undefined;
   /** The addresses of clients that have connected without authenticating (access/anonymous-callers.ts). */
   readonly anonymousCallers?: (() => readonly string[]) | undefined;

@@ -51,6 +51,7 @@ export interface HousekeepingParts extends LostMarksParts {
   readonly load: LoadMeter;
   readonly ownHealth: OwnHealth;
   readonly audit?: AuditLog | undefined;
+  readonly replacementNotes?: (() => readonly string[]) | undefined;
   readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
@@ -161,6 +162,7 @@ export class Housekeeping {
     }
     updateDamageAlarm(store, alarms, this.#parts.maps.map, this.#parts.maps.self);
     alarms.set("audit", audit?.trouble ?? "");
+    alarms.set("database-replaced", this.#parts.replacementNotes?.().join(". ") ?? "");
     const lapse = store.fileCopyLapse?.() ?? "";
     alarms.set("file-copy", this.#parts.maps.map.nodes.length === 1 ? lapse : ""); // only a single server can be copied that way
     repairs.scrub.checkDeadline();

@@ -1,8 +1,9 @@
 /** The stores of the servers lose power at many moments. They keep what was acknowledged, and nothing is half written. */
 import { expect, spyOn, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { CLAIM_FILE } from "../../src/adapters/storage/claims/claim-file.ts";
 import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
@@ -126,6 +127,7 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
   }
 
   async function check(data: string, acknowledged: number): Promise<void> {
+    dropClaim(data);
     const dataDir = openDataDir(data, "datanode", random, keyFiles);
     try {
       const store = open(dataDir);
@@ -187,6 +189,11 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** A SuperNode's disk: one map after another. */
+function dropClaim(data: string): void {
+  // Each of the many starts would wait some seconds for the former owner. cluster.test.ts does wait.
+  rmSync(`${data}/${CLAIM_FILE}`, { force: true });
+}
+
 function superNodeLife(seed: number): Life {
   const random = seededRandom(seed);
   const mapOf = (step: number) => ({ ...MAP, version: step, waitingFor: "x".repeat((step * 997) % 9_000) });
@@ -210,6 +217,7 @@ function superNodeLife(seed: number): Life {
       dataDir.close();
     },
     check(data, acknowledged) {
+      dropClaim(data);
       const dataDir = openDataDir(data, "supernode", random);
       try {
         const store = new SqliteMapStore(dataDir.file("map.db"));

@@ -18,6 +18,7 @@ import { policyFindings } from "./policies.ts";
 import { providerFindings } from "./providers.ts";
 import { provisionFindings } from "./provisioning.ts";
 import { quotaFindings, unboundRuleFindings } from "./quotas.ts";
+import { replacedDatabaseFindings } from "./replaced-databases.ts";
 import { pausedRuleFindings, unfinishedRestoreFindings } from "./restores.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
@@ -54,6 +55,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     unboundRuleFindings,
     windowFindings,
     workerFindings,
+    replacedDatabaseFindings,
     unfinishedRestoreFindings,
     pausedRuleFindings,
     bucketNameFindings,

@@ -97,6 +97,7 @@ const TOLD_ELSEWHERE = [
   "not-admitted",
   "refused",
   "elsewhere",
+  "database-replaced",
 ] as const;
 
 interface Told {

@@ -6,6 +6,7 @@ import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
+import { REPLACED_DATABASE } from "../cluster/health/replaced-database.ts";
 import { followNeed } from "../cluster/map/generation.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
@@ -179,6 +180,7 @@ function awayFindings(
 function alarmFindings({ status }: Observations): readonly DoctorFinding[] {
   const others = (status?.supernodes ?? []).flatMap(({ number, up }) => (up ? [`${superNodeName(number)}: `] : []));
   return (status?.alarms ?? []).flatMap((alarm) => {
+    if (alarm.includes(REPLACED_DATABASE)) return []; // see replaced-databases.ts
     if (alarm.startsWith(OWN_ALARM)) return [finding("supernode-alarm", "warning", `alarm for the ${alarm}`)];
     return others.some((start) => alarm.startsWith(start)) ? [finding("supernode-alarm", "warning", `alarm for ${alarm}`)] : [];
   });

@@ -40,6 +40,7 @@ import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import type { FileSystemUse } from "../../../core/wire/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
+import { requireClaim } from "../claims/claim.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { clearDirectory } from "../files/clear-directory.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
@@ -152,6 +153,7 @@ export class DiskChunkFiles implements ChunkFiles {
 
   async write(chunk: ChunkId, body: ChunkBody, checksum: string, sizeBytesMax: number, indexed: boolean): Promise<number> {
     const path = this.#pathOf(chunk);
+    requireClaim(this.#dataDir);
     this.#serial += 1;
     const incoming = join(this.#incoming, `${chunk}.${this.#serial}`);
     try {
@@ -164,6 +166,7 @@ export class DiskChunkFiles implements ChunkFiles {
           ? checkStaged(file, staged, checksum, sizeBytesMax)
           : await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(nameOf(chunk)));
         await this.#publish(file, incoming, path, indexed);
+        requireClaim(this.#dataDir);
         return sizeBytes;
       } finally {
         file.close();
@@ -262,6 +265,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   async quarantine(chunk: ChunkId): Promise<void> {
+    requireClaim(this.#dataDir);
     let name = chunk;
     for (let copy = 1; existsSync(join(this.#quarantine, name)); copy += 1) name = `${chunk}.${copy}`;
     const path = this.#pathOf(chunk);
@@ -282,6 +286,7 @@ export class DiskChunkFiles implements ChunkFiles {
         const bytes = await this.#readAt(aside, chunk);
         if (bytes === undefined) break;
         if (checksumOf(bytes) !== checksum) continue;
+        requireClaim(this.#dataDir);
         await rename(aside, path);
         await this.#directories.durable(join(path, ".."));
         return true;
@@ -300,6 +305,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   async remove(chunk: ChunkId): Promise<void> {
+    requireClaim(this.#dataDir);
     await this.#unlessMissing(chunk, (path) => unlink(path));
     this.#changes += 1;
   }
@@ -353,6 +359,7 @@ export class DiskChunkFiles implements ChunkFiles {
     const flushesFirst = indexed || replaces;
     const isWrittenOut = await this.#writeOut(file);
     if (flushesFirst) await this.#rounds.run(file.sizeBytes, () => file.flush());
+    requireClaim(this.#dataDir);
     await rename(incoming, path);
     try {
       const flushName = (): Promise<void> => this.#directories.durable(join(path, ".."));
@@ -362,6 +369,7 @@ export class DiskChunkFiles implements ChunkFiles {
           isWrittenOut ? both(file.flush(), flushName()) : file.flush().then(flushName),
         );
     } catch (error) {
+      requireClaim(this.#dataDir);
       if (!replaces) await rm(path, { force: true });
       throw error;
     }

@@ -20,6 +20,7 @@ export const ALARM_KINDS = {
   restored: "its directory was restored from a backup, and nobody has confirmed that yet",
   "restore-conflict": "a restore could not prove that it has kept the newest state of some files",
   "file-copy": "a file copy of its directory, as by tar or rsync, may not start",
+  "database-replaced": "another program, such as a cache mover, replaced its open database",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
   clock: "the clock of its machine is wrong",
   "cluster-time": "the time is in doubt, so expiry and the end of object locks may be delayed",
