@@ -188,12 +188,12 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }
 
-/** A SuperNode's disk: one map after another. */
 function dropClaim(data: string): void {
   // Each of the many starts would wait some seconds for the former owner. cluster.test.ts does wait.
   rmSync(`${data}/${CLAIM_FILE}`, { force: true });
 }
 
+/** A SuperNode's disk: one map after another. */
 function superNodeLife(seed: number): Life {
   const random = seededRandom(seed);
   const mapOf = (step: number) => ({ ...MAP, version: step, waitingFor: "x".repeat((step * 997) % 9_000) });

@@ -33,6 +33,7 @@ import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
 import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
+import { WRITE_GUARD_BUGS } from "./planted-write-guard-bugs.ts";
 
 export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
@@ -617,6 +618,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...VOTING_UNIT_TEST_BUGS,
   ...STRIPE_UNIT_TEST_BUGS,
   ...DISK_BUGS,
+  ...WRITE_GUARD_BUGS,
   ...CHUNK_BUGS,
   ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,

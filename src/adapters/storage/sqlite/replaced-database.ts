@@ -50,11 +50,11 @@ function makeCheckedCopy({ file, log, loggedBytes, inspect }: ReplacedDatabase, 
   try {
     file.saveAs(saved);
     if (log.saveAs(`${saved}-wal`) < loggedBytes()) throw new QdfsError("DATA_DIR_UNUSABLE", "the end of the log is unreadable");
-    inspect(saved, true);
   } catch (error) {
     for (const part of [saved, `${saved}-wal`]) rmSync(part, { force: true });
     throw error;
   }
+  inspect(saved, true); // a damaged copy stays, because it may be the only one with the latest writes
 }
 
 /** The other program's files are kept, because they may be a backup that somebody wanted to restore. */

@@ -1,0 +1,107 @@
+/** Movers and second servers on mergerfs. Two mounts of one folder share no locks, like two machines that mount with nolock. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { run, runCommand } from "../../../src/tools/run-command.ts";
+import { guardedProcess, rowsIn } from "../../adapters/storage/guarded-process.ts";
+import { installDebian } from "../../frontends/s3/sdks/installing.ts";
+import { builtBinary, scratch, until } from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
+import { launch } from "../../support/qdfs-server.ts";
+
+const CAN_MOUNT = process.getuid?.() === 0 && existsSync("/dev/fuse") && Bun.which("apt-get") !== null;
+if (LONG && !CAN_MOUNT) process.stderr.write("\n*** SKIPPED: pools need root on Debian, and /dev/fuse\n");
+
+/** Mounts the folders `cache` and `array` of `root`. New files go to the cache. */
+async function pool(root: string, name: string, options = "cache.files=partial") {
+  const [cache, array, point] = [join(root, "cache"), join(root, "array"), join(root, name)];
+  for (const path of [cache, array, point]) mkdirSync(path, { recursive: true });
+  const daemon = Bun.spawn(["mergerfs", "-f", "-o", `use_ino,minfreespace=1M,category.create=ff,${options}`, `${cache}:${array}`, point]);
+  endWithThisProcess(daemon);
+  await until(() => statSync(point).dev !== statSync(root).dev, "the pool is mounted", 60_000);
+  return {
+    point,
+    data: join(point, "data"),
+    copyToArray: () => run(["cp", "-a", join(cache, "data"), array]),
+    emptyCache: () => rmSync(join(cache, "data"), { recursive: true }),
+    [Symbol.asyncDispose]: async () => {
+      run(["umount", "--lazy", point]);
+      daemon.kill("SIGKILL");
+      await daemon.exited;
+    },
+  };
+}
+
+describe.if(LONG && CAN_MOUNT)("on a pool", () => {
+  beforeAll(() => installDebian("fuse3", "mergerfs", "attr"));
+
+  test.each(["cache.files=partial", "cache.files=off", "cache.files=auto-full,inodecalc=path-hash"])(
+    "with %s, writes between a mover's copy and its deletion are kept",
+    async (options) => {
+      using root = scratch();
+      await using volume = await pool(root.path, "pool", options);
+      await using server = guardedProcess(volume.data);
+      expect(await server.ask("put")).toBe("ok");
+      volume.copyToArray();
+      for (const command of ["put", "checkpoint", "put", "put", "put"]) expect(await server.ask(command)).toBe("ok");
+      volume.emptyCache();
+      expect(await server.ask("put")).toContain("nothing is lost");
+      await server.ended;
+      expect(await rowsIn(volume.data)).toBe(6);
+    },
+  );
+
+  test("inode numbers that merely change stop nothing", async () => {
+    using root = scratch();
+    await using volume = await pool(root.path, "pool");
+    await using server = guardedProcess(volume.data);
+    const inodes = new Set<number>();
+    for (const method of ["path-hash", "passthrough", "devino-hash32"]) {
+      run(["setfattr", "-n", "user.mergerfs.inodecalc", "-v", method, join(volume.point, ".mergerfs")]);
+      for (const command of ["put", "checkpoint", "put"]) expect(await server.ask(command)).toBe("ok");
+      inodes.add(statSync(join(volume.data, "node.db-wal")).ino);
+    }
+    expect([inodes.size, await server.ask("close")]).toEqual([3, "ok"]);
+  });
+
+  test("a paused process loses its claim, and harms nothing when it wakes", async () => {
+    using root = scratch();
+    await using first = await pool(root.path, "first");
+    await using second = await pool(root.path, "second");
+    await using paused = guardedProcess(first.data);
+    expect(await paused.ask("put")).toBe("ok");
+    const logInode = () => statSync(join(root.path, "cache/data/node.db-wal")).ino;
+    const formerLog = logInode();
+    paused.signal("SIGSTOP");
+    await using next = guardedProcess(second.data);
+    expect(await next.ask("put")).toBe("ok");
+    expect(logInode()).not.toBe(formerLog);
+    paused.signal("SIGCONT");
+    expect(await paused.ask("put")).toContain("has lost its claim");
+    await paused.ended;
+    expect([await next.ask("put"), await next.ask("close")]).toEqual(["ok", "ok"]);
+    expect(await rowsIn(first.data)).toBe(3);
+  });
+
+  test("a second server and offline commands are refused, and the doctor names the folders after a move", async () => {
+    using root = scratch();
+    await using first = await pool(root.path, "first");
+    await using second = await pool(root.path, "second");
+    {
+      await using server = await launch(first.data);
+      await server.ready;
+      await using newcomer = await launch(second.data);
+      await expect(newcomer.ready).rejects.toThrow("another process uses the data directory");
+      for (const command of ["compact", "salvage"])
+        expect((await runCommand(builtBinary(), [command, second.data])).stderr).toMatch(/(server|process) uses/);
+      first.copyToArray();
+      first.emptyCache();
+    }
+    await using server = await launch(first.data);
+    const { supernode } = await server.ready;
+    const { stdout } = await runCommand(builtBinary(), ["doctor", "--json", "--supernode", supernode]);
+    for (const folder of ["dn1", "super"]) expect(stdout).toMatch(new RegExp(`nothing is lost. Exclude ${first.data}\\S*/${folder} from`));
+    expect(stdout).not.toContain("may be lost");
+  });
+});

@@ -1,0 +1,19 @@
+/** Each bug disables one guard against a second server in a data directory, or against a program that replaces open files. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+const CLAIMS = "test/adapters/storage/claims.test.ts";
+const WRITE_GUARD = "src/adapters/storage/sqlite/write-guard.ts";
+
+export const WRITE_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/adapters/storage/claims/claim-protocol.ts", CLAIMS, [
+    ["a newcomer ignores the answer of a directory's owner", " || seen.answer === name", ""],
+    ["a newcomer writes at once after a race for a directory", "if (hasRaced) sleep(RACE_WAIT_MS);", ""],
+  ]),
+  ...disabledGuards(WRITE_GUARD, CLAIMS, [
+    ["a database is closed after its claim was lost", " && succeeds(() => requireClaim(this.#directory, 0))", ""],
+  ]),
+  ...disabledGuards(WRITE_GUARD, "test/adapters/storage/replaced-database.test.ts", [
+    ["a write into a deleted log is acknowledged", "this.#requireInPlace([this.log]);", ""],
+    ["an open database is saved into another directory", "if (this.#isRemoved()) throw directoryRemoved(path);", ""],
+  ]),
+];
