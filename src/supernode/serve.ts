@@ -9,9 +9,11 @@ import { lastSeenFile } from "../adapters/storage/files/last-seen-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
 import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../adapters/storage/files/server-keys.ts";
 import { deleteDatabase, deleteIfDamaged } from "../adapters/storage/sqlite/replaceable.ts";
-import { SqliteCatalogueStore } from "../adapters/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../adapters/storage/supernode/event-store.ts";
+import { adviseOnLostMap } from "../adapters/storage/supernode/lost-map-advice.ts";
+import { withMapAdvice } from "../adapters/storage/supernode/map-repair.ts";
 import { SqliteMapStore } from "../adapters/storage/supernode/map-store.ts";
+import { ReplaceableCatalogue } from "../adapters/storage/supernode/replaceable-catalogue.ts";
 import { senderTo } from "../adapters/transport/anchor-sender.ts";
 import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
@@ -173,15 +175,27 @@ async function openDirectory(options: SuperNodeOptions, undo: Undo): Promise<Ope
   if (options.existing) requireIdentity(options.dataDir);
   const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
   undo.push(() => dataDir.close());
-  const maps = new SqliteMapStore(dataDir.file("map.db"), dataDir.key);
-  undo.push(() => maps.close());
-  const stored = maps.load();
-  checkOwn(dataDir, stored);
+  const { maps, stored } = openMaps(runtime, dataDir, undo);
   const { diskId } = dataDir.identity;
   await awaitNetwork(runtime, ownHosts, options, stored);
   const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
   const keysNow = await keysAtStart({ ...options, host: reachable, timeoutMs }, dataDir, maps, stored);
   return { dataDir, diskId, maps, stored, reachable, keysNow, isEncrypted: dataDir.key !== undefined, timeoutMs };
+}
+
+function openMaps({ log }: Runtime, dataDir: DataDir, undo: Undo): Pick<Opened, "maps" | "stored"> {
+  if (dataDir.mapDamage !== undefined)
+    log.warn("map.db was damaged, and has been restored from its copy", { why: dataDir.mapDamage });
+  try {
+    const maps = new SqliteMapStore(dataDir.file("map.db"), dataDir.key);
+    undo.push(() => maps.close());
+    const stored = maps.load();
+    checkOwn(dataDir, stored);
+    maps.keepCopy((why) => log.warn("map.db has no second copy until its next change", { why }));
+    return { maps, stored };
+  } catch (error) {
+    throw withMapAdvice(error, dataDir.path);
+  }
 }
 
 interface Secured extends Opened {
@@ -304,7 +318,7 @@ async function joinCluster(options: SuperNodeOptions, listening: Listening): Pro
 }
 
 interface Assembled extends Joined {
-  readonly catalogue: SqliteCatalogueStore;
+  readonly catalogue: ReplaceableCatalogue;
   readonly events: SqliteEventStore;
   readonly dialer: WebSocketSessionDialer;
   readonly superNode: SuperNode;
@@ -316,10 +330,13 @@ function assemble(options: SuperNodeOptions, joined: Joined, undo: Undo): Assemb
   const { audit, anchor, gate, credentials, lastSeen, know, access } = joined;
   const { keys, kept, former } = joined.keysNow;
   const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
-  if (dataDir.isCopy) for (const name of ["catalogue.db", "events.db"]) deleteIfDamaged(dataDir.file(name), dataDir.key);
-  const catalogue = SqliteCatalogueStore.open(dataDir.file("catalogue.db"), dataDir.key);
+  const onDamage = (why: string): void => runtime.log.warn("this SuperNode makes a new list of all files", { why });
+  if (dataDir.isCopy) deleteIfDamaged(dataDir.file("catalogue.db"), dataDir.key, onDamage);
+  const catalogue = new ReplaceableCatalogue(dataDir.file("catalogue.db"), dataDir.key, runtime.clock, onDamage);
   undo.push(() => catalogue.close());
-  const events = SqliteEventStore.open(dataDir.file("events.db"), dataDir.key);
+  const events = SqliteEventStore.open(dataDir.file("events.db"), dataDir.key, (why) =>
+    runtime.log.warn("this SuperNode begins a new event log", { why }),
+  );
   undo.push(() => events.close());
 
   const counter = new HeardCounter();
@@ -374,6 +391,7 @@ async function startServing({ runtime }: SuperNodeOptions, parts: Assembled): Pr
   await superNode.start(advertised, access);
   dataDir.joinCluster(clusterId, 0);
   dataDir.saveFingerprint();
+  parts.maps.updateCopy(); // a copy that is older than the fingerprint is not trusted
   const stopReserve = keepReserve(runtime.timers, dataDir.path, SUPERNODE_RESERVE_BYTES);
   active.superNode = superNode;
   front.serve(superNode);
@@ -423,6 +441,6 @@ function checkOwn(dataDir: DataDir, map: ClusterMap | undefined): void {
   if (clusterId === "" || clusterId === map?.clusterId) return;
   throw new QdfsError(
     "DATA_DIR_UNUSABLE",
-    `data directory ${dataDir.path}: it belongs to cluster ${clusterId}, but map.db does not hold the map of that cluster`,
+    `data directory ${dataDir.path}: it belongs to cluster ${clusterId}, but map.db does not hold the map of that cluster. ${adviseOnLostMap(dataDir.path)}`,
   );
 }

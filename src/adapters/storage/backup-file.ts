@@ -1,15 +1,15 @@
 /** Backups of a SuperNode (map-store.ts), and how they are restored. The next start there begins with a recovery (P17). */
-import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { NO_VOTE } from "../../core/cluster/map/votes.ts";
 import { CONTROL_REPLY_BYTES_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
 import type { BackupSource } from "../../core/supernode-ports.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
-import { type DataDir, openDataDir } from "./data-dir.ts";
-import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { fileFailure } from "./files/file-failure.ts";
+import { openDataDir } from "./data-dir.ts";
 import { type KeyFiles, openWith, readKeyFile } from "./files/key-file.ts";
-import { isBackup, mapInBackup, SqliteMapStore } from "./supernode/map-store.ts";
+import { writeMapDatabase } from "./supernode/map-repair.ts";
+import { isBackup, mapInBackup } from "./supernode/map-store.ts";
 
 /** The size limit of a SuperNode's backup. A map fits into one control reply, and a backup file is not much larger. */
 const BACKUP_BYTES_MAX = CONTROL_REPLY_BYTES_MAX;
@@ -51,7 +51,7 @@ export function restoreBackup(file: string, directory: string, random: Random, k
         },
       );
     }
-    write(dataDir, map);
+    writeMapDatabase(dataDir.path, dataDir.key, { map, vote: NO_VOTE, isBackup: true });
     dataDir.joinCluster(map.clusterId, 0);
     return map;
   } finally {
@@ -80,26 +80,4 @@ function unsealed(file: string, bytes: Buffer, keyFiles: KeyFiles | undefined): 
   if (opened !== undefined) return opened;
   const hint = "If the key file was replaced since, name the earlier one with --old-key-file";
   throw new QdfsError("WRONG_KEY", `${file} is damaged, or ${keyFiles.current} is not its key. ${hint}`, { file });
-}
-
-/** Writes map.db under a temporary name and renames it, so that the directory never has an incomplete map.db. */
-function write(dataDir: DataDir, map: ClusterMap): void {
-  const temporary = dataDir.file("map.db-restored");
-  const clear = () => {
-    for (const suffix of ["", "-wal", "-shm", "-journal"]) rmSync(`${temporary}${suffix}`, { force: true });
-  };
-  try {
-    clear();
-    const store = new SqliteMapStore(temporary, dataDir.key);
-    try {
-      store.restore(map);
-    } finally {
-      store.close();
-    }
-    renameSync(temporary, dataDir.file("map.db"));
-    syncDirectoryNow(dataDir.path);
-  } catch (error) {
-    clear();
-    throw fileFailure(error, dataDir.path);
-  }
 }

@@ -35,6 +35,8 @@ import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
 import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
+import { adviseOnLostMap } from "./supernode/lost-map-advice.ts";
+import { repairMap } from "./supernode/map-repair.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
 
 /** Up to this size, every start checks the whole database (about a second). A larger one is checked only after it was copied. */
@@ -50,6 +52,8 @@ export interface DataDir {
   readonly isCopy: boolean;
   /** The new path of a write-ahead log that this start has set aside, because it did not continue its database. */
   readonly setAsideLog: string | undefined;
+  /** The damage because of which this start has restored map.db from its copy. */
+  readonly mapDamage?: string | undefined;
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key: SealingKey | undefined;
   /** Records that this server uses the directory from now on (fingerprint.ts). */
@@ -69,18 +73,11 @@ export interface DataDir {
 /** The essential database of each kind of server. If it is missing, the server has lost its state. */
 const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", supernode: "map.db" };
 const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
-const LOST: Readonly<Record<ServerRole, string>> = {
-  datanode:
-    "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node",
-  supernode:
-    "this SuperNode has lost its map. Put the file back if you have it. Otherwise use an empty directory elsewhere, and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
-};
+const LOST_VOTES =
+  "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node";
 const IF_TORN =
   "Keep this directory. If it is a file copy of a running server, the database may have changed while it was read: copy it again, or restore another backup into an empty directory. Backups by `qdfs backup --to` do not have this risk";
-const IF_DAMAGED: Readonly<Record<ServerRole, string>> = {
-  datanode: "Only if other DataNodes have its data, use an empty directory to join as a new node",
-  supernode: "The map can also be recovered from the DataNodes: see `qdfs help recovery`",
-};
+const IF_DAMAGED = "Only if other DataNodes have its data, use an empty directory to join as a new node";
 export const LOCK = "lock.db";
 /** The leftovers of an interrupted first start, which an empty data directory may contain. */
 const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
@@ -104,9 +101,11 @@ export function openDataDir(path: string, role: ServerRole, random: Random, keyF
       // Read it again under the lock: another process may have just created it.
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
+      const hasMap = role === "supernode" && identity.clusterId !== "";
+      const mapDamage = hasMap ? withReserve(path, () => repairMap(path, key)) : undefined;
       const setAsideLog = identity.clusterId === "" ? undefined : withReserve(path, () => checkDatabase(path, identity, key));
       if (identity !== stored) writeIdentity(path, identity);
-      return new OpenDataDir(path, identity, key, unlock.release, setAsideLog);
+      return Object.assign(new OpenDataDir(path, identity, key, unlock.release, setAsideLog), { mapDamage });
     } catch (error) {
       unlock.undo();
       throw error;
@@ -341,7 +340,10 @@ function lock(path: string): { release: () => void; undo: () => void } {
 function checkDatabase(path: string, { role }: Identity, key: SealingKey | undefined): string | undefined {
   const file = join(path, DATABASE[role]);
   const size = statSync(file, { throwIfNoEntry: false })?.size;
-  const lost = LOST[role];
+  const lost =
+    role === "datanode"
+      ? LOST_VOTES
+      : `this SuperNode has lost its map. Put the file back if you have it. ${adviseOnLostMap(path)}`;
   if (size === undefined) throw unusable(path, `${DATABASE[role]} is missing: ${lost}`);
   const lacksLog = lostItsLog(file);
   if (lacksLog && !containsItsLog(file, key)) {
@@ -359,7 +361,11 @@ function checkDatabase(path: string, { role }: Identity, key: SealingKey | undef
     return undefined;
   } catch (error) {
     if (!(error instanceof QdfsError) || !isDamage(error)) throw error;
-    throw new QdfsError(error.code, `${error.message}. ${IF_TORN}. ${IF_DAMAGED[role]}`, error.details);
+    throw new QdfsError(
+      error.code,
+      `${error.message}. ${IF_TORN}. ${role === "datanode" ? IF_DAMAGED : adviseOnLostMap(path)}`,
+      error.details,
+    );
   } finally {
     for (const stray of strays) rmSync(stray, { force: true });
   }

@@ -113,6 +113,11 @@ export class UpCluster {
   async #start(): Promise<readonly ReadyLine[]> {
     const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
     const places = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
+    if (existsSync(join(dataDir, SUPER)) && !existsSync(join(dataDir, SUPER, "map.db"))) {
+      const { replaceLostMap } = await import("../../adapters/storage/supernode/lost-map.ts");
+      const dataNodes = places.map((name) => join(dataDir, name));
+      replaceLostMap(join(dataDir, SUPER), dataNodes, keyFiles);
+    }
     const { removed, fresh } = await upDataNodes(dataDir, places, keyFiles);
     for (const name of removed)
       this.#options.say(

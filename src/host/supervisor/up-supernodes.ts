@@ -59,22 +59,17 @@ export async function upSuperNodes(wanted: WantedSuperNodes): Promise<UpSuperNod
 
 /** Reads the maps of the SuperNodes, which must not be running. */
 export async function storedSuperNodes(dataDir: string, keyFiles: KeyFiles | undefined): Promise<readonly StoredSuperNode[]> {
-  const [{ keyOf }, { readIdentity }, { SqliteMapStore }] = await Promise.all([
+  const [{ keyOf }, { readIdentity }, { mapInDirectory }] = await Promise.all([
     import("../../adapters/storage/data-dir.ts"),
     import("../../adapters/storage/files/identity.ts"),
-    import("../../adapters/storage/supernode/map-store.ts"),
+    import("../../adapters/storage/supernode/map-repair.ts"),
   ]);
   return superNodeDirectories(dataDir).flatMap((directory) => {
     const path = join(dataDir, directory);
     const identity = readIdentity(path);
-    if (identity === undefined || !existsSync(join(path, "map.db"))) return [];
-    const maps = new SqliteMapStore(join(path, "map.db"), keyOf(path, keyFiles));
-    try {
-      const map = maps.load();
-      return map === undefined ? [] : [{ directory, diskId: identity.diskId, map }];
-    } finally {
-      maps.close();
-    }
+    if (identity === undefined) return [];
+    const map = mapInDirectory(path, keyOf(path, keyFiles));
+    return map === undefined ? [] : [{ directory, diskId: identity.diskId, map }];
   });
 }
 

@@ -10,7 +10,6 @@ import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/ca
 import { MAP_MIGRATIONS, SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
-import { ListKind } from "../../../src/core/wire/messages.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, ballotOf, NODE_MAP, writes } from "../conformance/node-writes.ts";
 import { fileOf } from "../conformance/super-store.ts";
@@ -165,14 +164,11 @@ describe("a catalogue", () => {
     }
   });
 
-  test("with an impossible row of a file reports that, and lists the other files", () => {
+  test("with an impossible row of a file is rebuilt", () => {
     const sets = ["size = -1", "stored = -1", "version = 9007199254740993", "modified = -9007199254740993", "counter = -1"];
     for (const set of [...sets, "node = 4294967296", "partition = -7"]) {
       const store = catalogue(`UPDATE files SET ${set} WHERE path = '/d/a'`);
-      expect([set, outcome(() => store.entry("/d/a"))]).toEqual([set, "DATA_DIR_UNUSABLE"]);
-      expect(store.entry("/d/b")).toMatchObject({ path: "/d/b" });
-      const query = { recursive: true, kind: ListKind.FILES, limit: 10 };
-      expect(store.list({ ...query, prefix: "/", after: "/d/a" }).entries).toHaveLength(1);
+      expect([set, store.cursor("d"), store.entry("/d/b")]).toEqual([set, 0, undefined]);
       store.close();
     }
   });

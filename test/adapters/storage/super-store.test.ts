@@ -133,7 +133,7 @@ test("a new catalogue appends to the directory index, and one that an earlier re
   for (const isFilled of [false, true]) {
     const path = join(temporary(), "catalogue.db");
     const before = open(path);
-    if (isFilled) before.prepare("INSERT INTO totals VALUES (0, 1, 1, 1)").run();
+    if (isFilled) before.prepare("INSERT INTO totals VALUES (0, 0, 0, 0)").run();
     before.close();
     const store = SqliteCatalogueStore.open(path);
     store.apply({ files: [fileOf("/b", 1), fileOf("/a", 1)] });
@@ -174,7 +174,7 @@ test("a sole operation does not count after an older release has changed its fil
   store.apply({ files: ["/a", "/b"].map((name) => ({ ...fileOf(name, 1), soleOperation: `of ${name}` })) });
   store.close();
   const older = Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: CATALOGUE_MIGRATIONS });
-  older.transaction(() => older.prepare("UPDATE files SET counter = counter + 1 WHERE path = '/b'").run(), 0);
+  older.transaction(() => older.prepare("UPDATE files SET counter = counter + 1, kind = 0 WHERE path = '/b'").run(), 0);
   older.close();
   const { entries } = reopen().names({ prefix: "/", delimiter: "", after: "", limit: 9, deleted: true, soleOperations: true });
   expect(entries.map(({ soleOperation }) => soleOperation)).toEqual(["of /a", undefined]);

@@ -9,6 +9,8 @@ import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-por
  */
 export type DirectoryPath = string;
 
+export type CountedFile = Pick<CatalogueFile, "path" | "tombstone" | "partition" | "sizeBytes" | "storedBytes" | "oldVersions">;
+
 export interface Count {
   files: number;
   /** Markers of directories. They are not files, and have no bytes. */
@@ -30,7 +32,7 @@ export function* ancestorsOf(path: Path): Generator<DirectoryPath> {
   for (let end = path.lastIndexOf("/"); end >= 0; end = end === 0 ? -1 : path.lastIndexOf("/", end - 1)) yield path.slice(0, end);
 }
 
-function addFile(count: Count, file: CatalogueFile, sign: 1 | -1): void {
+function addFile(count: Count, file: CountedFile, sign: 1 | -1): void {
   if (file.tombstone) {
     count.deleted += sign;
     return;
@@ -58,7 +60,7 @@ export class Counts {
   readonly directories = new Map<DirectoryPath, Count>();
   readonly partitions = new Map<number, Count>();
 
-  add(file: CatalogueFile, sign: 1 | -1): void {
+  add(file: CountedFile, sign: 1 | -1): void {
     if (isInternalName(file.path)) return;
     addFile(entryOf(this.partitions, file.partition), file, sign);
     for (const directory of ancestorsOf(file.path)) addFile(entryOf(this.directories, directory), file, sign);

@@ -8,7 +8,7 @@ import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import type { CataloguePage, CatalogueQuery } from "../../../core/supernode-ports.ts";
 import { Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
 import { type DirectoryPath, directoryOf } from "./catalogue-count.ts";
-import { type catalogueStatements, checkedListedRow, type ListedRow, MOVED_BIT } from "./catalogue-schema.ts";
+import { type catalogueStatements, checkedListedRow, checkNeighbours, type ListedRow, MOVED_BIT } from "./catalogue-schema.ts";
 
 type Statements = ReturnType<typeof catalogueStatements>;
 
@@ -40,7 +40,9 @@ function rangeOf({ prefix, after, kind, restorable, withoutMoved, partitions }: 
 
 function entriesBelow(sql: Statements, query: CatalogueQuery): ListEntry[] {
   const { directory, from, deleted, oldMin, unwantedBits, wanted } = rangeOf(query);
-  return sql.filesBelow.rows(deleted, from, behind(directory), oldMin, unwantedBits, wanted, query.limit + 1).map(fileEntry);
+  const rows = sql.filesBelow.rows(deleted, from, behind(directory), oldMin, unwantedBits, wanted, query.limit + 1);
+  checkNeighbours(sql, deleted, from, rows);
+  return rows.map(fileEntry);
 }
 
 /** Reads as many files as the page can have, and as many subdirectories, and one more to know whether there are more. */
@@ -57,6 +59,7 @@ function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
   const rows = isLeaf
     ? sql.filesBelow.rows(deleted, from, end, oldMin, unwantedBits, wanted, query.limit + 1)
     : sql.filesIn.rows(deleted, from, end, [...directory].length + 1, oldMin, unwantedBits, wanted, query.limit + 1);
+  checkNeighbours(sql, deleted, from, rows);
   // The subdirectory whose own name is empty. Its row is the first one, but its entry stands where its files do.
   const nameless = directoryEntry(`${directory}//`);
   const isNext = compareUtf8(nameless.path, query.after) > 0;

@@ -2,7 +2,7 @@
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import type { NamesQuery } from "../../../core/supernode-ports.ts";
 import { deletedSince, nameRange } from "../name-page.ts";
-import type { catalogueStatements, ListedRow } from "./catalogue-schema.ts";
+import { type catalogueStatements, checkNeighbours, type ListedRow } from "./catalogue-schema.ts";
 
 /** The most deleted files that one page skips, which takes SQLite a few milliseconds. */
 export const SKIPPED_NAMES_MAX = 20_000;
@@ -22,10 +22,12 @@ export function readNameRows(sql: ReturnType<typeof catalogueStatements>, query:
       ? sql[query.stamps ? "stampedNames" : "names"].rows(withSole, deleted, first, before, sinceMs, limit + 1)
       : sql.groupedNames.rows(deleted, first, before, sinceMs, [...prefix].length, delimiter, behind, limit + 1, withSole);
   const live = read(0, from, end);
+  checkNeighbours(sql, 0, from, live);
   if (!query.deleted) return { rows: live, isCut: false };
   // Deleted files behind a whole page of others cannot be on this page.
   const pageEnd = live[limit]?.[1] ?? end;
   const deleted = read(1, from, pageEnd);
+  checkNeighbours(sql, 1, from, deleted);
   const sinceMs = deletedSince(query);
   if (deleted.every(([, , , , , writtenAtMs]) => writtenAtMs >= sinceMs)) return { rows: [...live, ...deleted], isCut: false };
   const [stop] = sql.nthDeleted.row(from, pageEnd, SKIPPED_NAMES_MAX) ?? [];

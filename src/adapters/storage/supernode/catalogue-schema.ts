@@ -27,12 +27,15 @@
  *   directory_times   marker TEXT PRIMARY KEY, changed INTEGER: when the directory's entries last changed (directory-times.ts)
  *   sole_operations   sequence INTEGER PRIMARY KEY, configuration, counter, node, written, operation: `soleOperation` of the file
  *                     with this sequence number. With that key, new rows are appended
+ *   table_sums        checksums of `cursors`, `heard` and `log` (table-sums.ts). Those of files are in `kind` (catalogue-sums.ts)
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
  */
+import { Kind } from "../../../core/wire/messages.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
+import { kindWithSums, matchesListedSum } from "./catalogue-sums.ts";
 
 /** Set in the column `kind` for the old name of a moved file. Earlier releases take such a row for a deleted regular file. */
 export const MOVED_BIT = 0x80;
@@ -166,25 +169,61 @@ const LISTED = "deleted, path, version, size, modified, written, author, checksu
  * A file's sole operation, if the parameter is true. Releases before 0.5.0 change `files` alone, and may reuse sequence numbers
  * when they rebuild it. So a row counts only if it was written for the same head.
  */
-const SOLE_OPERATION = `iif(?, (
+export const SOLE_OPERATION = `iif(?, (
   SELECT operation FROM sole_operations AS sole WHERE sole.sequence = files.sequence AND sole.written = files.written
     AND (sole.configuration, sole.counter, sole.node) = (files.configuration, files.counter, files.node)
 ), NULL)`;
 
-/** Checks that the numbers of a row are possible. @throws QdfsError DATA_DIR_UNUSABLE */
+function listedIn(row: FileRow): ListedRow {
+  const [deleted, path, , , , , , version, size, , modified, written, author, checksum, kind, , etag] = row;
+  return [deleted, path, version, size, modified, written, author, checksum, kind, etag];
+}
+
+/**
+ * The column `kind` with the row's checksums. A link gets none, because early releases compare its whole column. Neither does a
+ * row with text that UTF-8 cannot store exactly.
+ */
+export function summedKind(row: FileRow, soleOperation: string | null): number {
+  const [, , directory, configuration, counter, node, partition, , , stored, , , , , kind, old, , sequence, steps] = row;
+  if (kind === Kind.LINK || row.some((value) => typeof value === "string" && !value.isWellFormed())) return kind;
+  const rest = [directory, configuration, counter, node, partition, stored, old, sequence, steps, soleOperation];
+  return kindWithSums(listedIn(row), rest);
+}
+
+/** Like `checkedListedRow`, for all columns. @throws QdfsError DATA_DIR_UNUSABLE */
 export function checkedFileRow(row: FileRow): FileRow {
-  const [, path, , , , , partition, version, size, stored, modified, written, , , , old, , sequence] = row;
-  const sane = [partition, version, size, stored, old, sequence].every(isCount) && isTime(modified) && isTime(written);
-  if (!sane) throw damaged("catalogue.db", `the row of ${path}`);
+  const [, path, , , , , partition, , , stored, , , , , , old, , sequence, steps] = row;
+  checkedListedRow(listedIn(row));
+  if (![partition, stored, old, sequence].every(isCount) || !isText(steps)) throw damaged("catalogue.db", `the row of ${path}`);
   return row;
 }
 
-/** @throws QdfsError DATA_DIR_UNUSABLE */
+/** Checks that the values of a row are possible, and match their checksum. @throws QdfsError DATA_DIR_UNUSABLE */
 export function checkedListedRow(row: ListedRow): ListedRow {
-  const [, path, version, size, modified, written] = row;
-  const sane = isCount(version) && isCount(size) && isTime(modified) && isTime(written);
-  if (!sane) throw damaged("catalogue.db", `the row of ${path}`);
+  const [, path, version, size, modified, written, author, checksum, kind, etag] = row;
+  const sane = isCount(version) && isCount(size) && isCount(kind) && isTime(modified) && isTime(written);
+  // A zeroed sector that begins within a row erases its checksum, too, but leaves zeros at the end of the row's hash.
+  const hasTexts = isText(path) && isText(author) && isText(checksum) && isText(etag) && !checksum.endsWith("\0");
+  if (!sane || !hasTexts || !matchesListedSum(row)) throw damaged("catalogue.db", `the row of ${path}`);
   return row;
+}
+
+/**
+ * Checks the rows next to those that a search has found from the path `from` on. A damaged key can make a search begin too late
+ * or end too early, and is then one of these neighbours.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
+export function checkNeighbours(
+  sql: ReturnType<typeof catalogueStatements>,
+  deleted: number,
+  from: string,
+  found: readonly ListedRow[],
+): void {
+  for (const row of sql.neighbours.rows(deleted, from, deleted, found.at(-1)?.[1] ?? from)) checkedListedRow(row);
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === "string";
 }
 
 /** Negative times are valid: they are before 1970. */
@@ -214,6 +253,11 @@ export function catalogueStatements(database: Database) {
     changes: database.prepare<FileRow>(
       "SELECT * FROM files INDEXED BY files_by_sequence WHERE sequence > ? ORDER BY sequence LIMIT ?",
     ),
+    neighbours: database.prepare<ListedRow>(
+      `SELECT * FROM (SELECT ${LISTED} FROM files WHERE (deleted, path) <= (?, ?) ORDER BY deleted DESC, path DESC LIMIT 1) UNION ALL
+       SELECT * FROM (SELECT ${LISTED} FROM files WHERE (deleted, path) > (?, ?) ORDER BY deleted, path LIMIT 1)`,
+    ),
+    putKind: database.prepare<[]>("UPDATE files SET kind = ? WHERE deleted = ? AND path = ?"),
     remove: database.prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
     putSoleOperation: database.prepare<[]>("INSERT OR REPLACE INTO sole_operations VALUES (?, ?, ?, ?, ?, ?)"),
     dropSoleOperation: database.prepare<[]>("DELETE FROM sole_operations WHERE sequence = ?"),
@@ -302,7 +346,7 @@ export function catalogueStatements(database: Database) {
     putTotals: database.prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),
     cursors: database.prepare<[string, number]>("SELECT disk, sequence FROM cursors"),
     putCursor: database.prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
-    heard: database.prepare<[run: string, commits: number]>("SELECT run, commits FROM heard WHERE disk = ?"),
+    heard: database.prepare<[disk: string, run: string, commits: number]>("SELECT disk, run, commits FROM heard"),
     putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
     log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
     putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),

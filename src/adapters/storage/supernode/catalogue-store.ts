@@ -1,11 +1,12 @@
 /** The catalogue in SQLite. catalogue-schema.ts defines its format. */
 
 import { randomBytes } from "node:crypto";
-import { assert } from "../../../core/base/errors.ts";
+import { codeOf } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { PageCache } from "../../../core/base/memory/page-cache.ts";
 import { isInternalName, isMarker, markerOf } from "../../../core/base/register-name.ts";
+import { MIB } from "../../../core/limits.ts";
 import { compareBallots } from "../../../core/register/ballot.ts";
 import type {
   CatalogueFile,
@@ -38,9 +39,11 @@ import {
 import { DirectoryChanges } from "../directory-times.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { groupEntry, namePage } from "../name-page.ts";
-import { openReplaceable } from "../sqlite/replaceable.ts";
+import { checkIntegrity, type OnDamage, openReplaceable } from "../sqlite/replaceable.ts";
 import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { TableSums } from "../sqlite/table-sums.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
+import { CatalogueCheck } from "./catalogue-check.ts";
 import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./catalogue-count.ts";
 import { listPage } from "./catalogue-list.ts";
 import { readNameRows } from "./catalogue-names.ts";
@@ -54,6 +57,7 @@ import {
   type FileRow,
   type ListedRow,
   MOVED_BIT,
+  summedKind,
 } from "./catalogue-schema.ts";
 import { DeletedTotals, isSelected, type Selection } from "./deleted-totals.ts";
 
@@ -66,6 +70,9 @@ const DIRECTORIES_CACHED = 65_536;
  */
 const LABELS_SHIFT = 8;
 
+/** A catalogue up to this size, about 6,000 files, is checked completely when it is opened. */
+const CHECKED_AT_OPEN_BYTES_MAX = 2 * MIB;
+
 export class SqliteCatalogueStore implements CatalogueStore {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof catalogueStatements>;
@@ -74,6 +81,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #totals: Map<number, CatalogueTotals>;
   readonly #deleted = new DeletedTotals();
   readonly #cursors: Map<string, number>;
+  readonly allHeard = new Map<string, HeardCommits>();
+  readonly #sums: TableSums;
+  #check: CatalogueCheck | undefined;
+  /** True if opening has checked the whole catalogue, and has found no rows that still need checksums. */
+  readonly wasChecked: boolean;
   #log: CatalogueLog;
   /** True once the jump in sequence numbers that this process made at its start (SEQUENCE_LEAP) is on stable storage. */
   #hasLeapt = false;
@@ -85,11 +97,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #names = new PageCache<FoundNames>();
 
   /**
-   * Opens or creates the catalogue. A damaged one is deleted: the change logs fill the new one.
+   * Opens or creates the catalogue. A damaged one is set aside: the change logs fill the new one.
    * `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
    */
-  static open(path: string, key?: SealingKey): SqliteCatalogueStore {
-    return openReplaceable(path, () => new SqliteCatalogueStore(path, key));
+  static open(path: string, key?: SealingKey, onDamage?: OnDamage): SqliteCatalogueStore {
+    return openReplaceable(path, () => new SqliteCatalogueStore(path, key), onDamage);
   }
 
   private constructor(path: string, key: SealingKey | undefined) {
@@ -101,15 +113,49 @@ export class SqliteCatalogueStore implements CatalogueStore {
       key,
     });
     try {
+      // Without this, SQLite takes the zeroed part of a page for rows.
+      this.#database.prepare("PRAGMA cell_size_check = ON").run();
+      this.#sums = new TableSums(this.#database);
+      for (const table of ["cursors", "heard", "log"]) this.#sums.verify(table);
       this.#sql = this.#database.reading(() => catalogueStatements(this.#database));
       this.#totals = this.#database.reading(() => this.#readTotals());
       this.#cursors = this.#database.reading(() => this.#readCursors());
       this.#log = this.#database.reading(() => this.#readLog());
+      for (const [disk, run, commits] of this.#database.reading(() => this.#sql.heard.rows()))
+        this.allHeard.set(disk, { run, commits: storedCount(commits, "commit count", path) });
+      this.wasChecked = this.#database.reading(() => this.#database.usedBytes() <= CHECKED_AT_OPEN_BYTES_MAX && this.#checkAll());
       if (this.#totals.size === 0) this.#replaceDirectoryIndex();
     } catch (error) {
       this.#database.close();
       throw error;
     }
+  }
+
+  #checkAll(): boolean {
+    checkIntegrity(this.#database);
+    let missing = 0;
+    for (const check = new CatalogueCheck(this.#database); !check.isDone; ) missing += check.step(this.#totals).length;
+    return missing === 0;
+  }
+
+  /**
+   * Checks the next rows, and adds the checksums that they lack. Returns true when the whole catalogue has been checked.
+   * @throws QdfsError DATA_DIR_UNUSABLE
+   */
+  checkStep(): boolean {
+    const check = this.#check ?? new CatalogueCheck(this.#database);
+    this.#check = undefined; // a check that fails cannot be continued
+    const missing = this.#database.reading(() => check.step(this.#totals));
+    if (!check.isDone) this.#check = check;
+    const addSums = (): void => {
+      for (const row of missing) this.#sql.putKind.run(...row);
+    };
+    try {
+      if (missing.length > 0) this.#database.transaction(addSums, missing.length * this.#database.pageBytes);
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // the next check adds them
+    }
+    return check.isDone;
   }
 
   #replaceDirectoryIndex(): void {
@@ -135,19 +181,25 @@ export class SqliteCatalogueStore implements CatalogueStore {
         for (const gone of writes.erased ?? []) this.#erase(gone, counts, log, changes);
         this.#writeCounts(counts, changes);
         this.#writeTimes(changes);
-        if (log.sequence > this.#log.sequence || log.erased > this.#log.erased)
+        if (log.sequence > this.#log.sequence || log.erased > this.#log.erased) {
           this.#sql.putLog.run(log.id, log.sequence, log.erased);
+          this.#sums.update("log");
+        }
         for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
         for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
+        if (writes.cursors?.length) this.#sums.update("cursors");
+        if (writes.heard?.size) this.#sums.update("heard");
       }, logBytes);
     } catch (error) {
       // After the rollback, ids and totals from this transaction are wrong.
       this.#deleted.clear();
+      this.#check = undefined;
       this.#ids.clear();
       throw error;
     }
     for (const [partition, count] of counts.partitions) this.#totals.set(partition, sumOf(this.#totals.get(partition), count));
     for (const { diskId, sequence } of writes.cursors ?? []) this.#cursors.set(diskId, sequence);
+    for (const [diskId, heard] of writes.heard ?? []) this.allHeard.set(diskId, heard);
     const isFirst = !this.#hasLeapt && log.sequence > this.#log.sequence;
     this.#log = log;
     if (!isFirst) return;
@@ -240,8 +292,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   heard(diskId: string): HeardCommits | undefined {
-    const [row] = this.#database.reading(() => this.#sql.heard.rows(diskId));
-    return row && { run: row[0], commits: storedCount(row[1], "commit count", this.#database.path) };
+    return this.allHeard.get(diskId);
   }
 
   cursor(diskId: string): number {
@@ -256,6 +307,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#ids.clear();
     this.#totals.clear();
     this.#deleted.clear();
+    this.#check = undefined;
     this.#cursors.clear();
     this.#log = newLog();
     this.#database.syncNow(); // a rebuild must survive a crash, because its cause may not be detected again
@@ -309,25 +361,29 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return isMarker(path) ? undefined : this.#entry(path);
   }
 
+  #count(counts: Counts, file: CatalogueFile, sign: 1 | -1): void {
+    counts.add(file, sign);
+    this.#deleted.add(file, sign);
+    this.#check?.add(file, sign);
+  }
+
   #list(file: ListedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
     const logged = this.#logged(file.path);
     const before = logged?.file;
     if (before !== undefined) {
       if (compareBallots(file.ballot, before.ballot) <= 0) return;
-      counts.add(before, -1);
-      this.#deleted.add(before, -1);
+      this.#count(counts, before, -1);
       this.#sql.dropSoleOperation.run(sequenceOf(logged?.steps));
       if (before.tombstone !== file.tombstone) this.#sql.remove.run(before.tombstone ? 1 : 0, file.path);
     }
-    counts.add(file, 1);
-    this.#deleted.add(file, 1);
+    this.#count(counts, file, 1);
     changes.listed(before, file);
     const steps = noteListed(log, logged, file);
     const { ballot, partition, version, sizeBytes, storedBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
     const directory = isInternalName(file.path) ? 0 : this.#directoryId(directoryOf(file.path));
     const { configuration, counter, node } = ballot;
     const key = [file.tombstone ? 1 : 0, file.path, directory, configuration, counter, node] as const;
-    this.#sql.replace.run(
+    const row: [...FileRow] = [
       ...key,
       partition,
       version,
@@ -342,7 +398,9 @@ export class SqliteCatalogueStore implements CatalogueStore {
       file.etag,
       sequenceOf(steps),
       steps === undefined ? "" : stepsText(steps),
-    );
+    ];
+    row[14] = summedKind(row, (steps && file.soleOperation) ?? null);
+    this.#sql.replace.run(...row);
     if (steps !== undefined && file.soleOperation)
       this.#sql.putSoleOperation.run(sequenceOf(steps), configuration, counter, node, writtenAtMs, file.soleOperation);
   }
@@ -350,8 +408,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #erase(gone: ErasedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
     const logged = this.#logged(gone.path);
     if (logged === undefined || compareBallots(logged.file.ballot, gone.ballot) > 0) return;
-    counts.add(logged.file, -1);
-    this.#deleted.add(logged.file, -1);
+    this.#count(counts, logged.file, -1);
     changes.erased(logged.file, gone);
     noteErased(log, logged, gone);
     this.#sql.dropSoleOperation.run(sequenceOf(logged.steps));
@@ -374,7 +431,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #countDirectory(path: DirectoryPath, count: Count, changes: DirectoryChanges): void {
     const { files, markers, deleted, sizeBytes, storedBytes, oldVersions } = count;
     const counted = this.#sql.countDirectory.row(files, markers, deleted, sizeBytes, storedBytes, oldVersions, path);
-    assert(counted !== undefined, "a listed file's directory has a row");
+    if (counted === undefined) throw damaged(this.#database.path, `the directory ${path}/ has no row`);
     const [id, presentNow, deletedNow, listed, trashed] = counted;
     const flags = [presentNow > 0 ? 1 : 0, deletedNow > 0 ? 1 : 0] as const;
     if (flags[0] !== listed) changes.appearedOrVanished(`${path}/`);
@@ -417,10 +474,11 @@ function newLog(): CatalogueLog {
 
 /** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */
 function loggedIn(row: FileRow): LoggedFile {
+  const file = fileOf(row);
   const [path, sequence, text] = [row[1], row[17], row[18]];
   const steps = sequence === 0 ? undefined : parseSteps(text);
   if (sequenceOf(steps) !== sequence) throw damaged("catalogue.db", `the steps of ${path}`);
-  return { file: fileOf(row), steps };
+  return { file, steps };
 }
 
 /** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */

@@ -4,6 +4,7 @@
  *   state     one row: id INTEGER (1), map BLOB (a qdfs.v1.ClusterMap message), next_node INTEGER
  *   backup    at most one row: id INTEGER (1), made_at_ms INTEGER (Unix epoch): time of the last backup, only for display
  *   vote      at most one row: id INTEGER (1), vote BLOB (a qdfs.v1.StoredVote message)
+ *   table_sums   checksums of `state` and `vote` (table-sums.ts)
  *
  * The table `vote` is created with the first vote, which marks the database with store level 1. So the directory of a SuperNode
  * that never had others stays readable for programs that know no votes.
@@ -12,6 +13,7 @@
  * SuperNode must open a new generation before it issues maps (P17). Saving the new state removes the mark.
  */
 
+import { dirname } from "node:path";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { checkedMap } from "../../../core/cluster/levels/check-map.ts";
 import { levelFor } from "../../../core/cluster/levels/features.ts";
@@ -21,8 +23,11 @@ import type { BackupSource, MapStore } from "../../../core/supernode-ports.ts";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../../core/wire/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { checkIntegrity } from "../sqlite/replaceable.ts";
 import { Database, damaged, refuseNewerFormat, rowIn, SMALL_PAGE_BYTES, type Statement } from "../sqlite/sqlite.ts";
+import { sumOfRows, TableSums } from "../sqlite/table-sums.ts";
 import { storedCount, storedMap } from "../stored-values.ts";
+import { type MapState, writeMapCopy } from "./map-copy.ts";
 
 export const MAP_MIGRATIONS = [
   "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), map BLOB NOT NULL, next_node INTEGER NOT NULL) STRICT;",
@@ -56,6 +61,9 @@ export function mapInBackup(bytes: Buffer, file: string): ClusterMap | undefined
   const [format = 0] = rowIn<[number]>(bytes, file, "PRAGMA user_version") ?? [];
   refuseNewerFormat(file, format, MAP_MIGRATIONS.length);
   const row = rowIn<StateRow>(bytes, file, SELECT_STATE);
+  const hasSums = rowIn(bytes, file, "SELECT 1 FROM sqlite_schema WHERE name = 'table_sums'") !== undefined;
+  const sum = hasSums ? rowIn(bytes, file, "SELECT sum FROM table_sums WHERE name = 'state'") : undefined;
+  if (row && sum && sum[0] !== sumOfRows([[1, ...row]])) throw damaged(file, "its map does not match its checksum");
   return row && mapIn(row, file);
 }
 
@@ -74,11 +82,17 @@ export class SqliteMapStore implements MapStore, BackupSource {
   readonly #selectBackup: Statement<[number]>;
   readonly #replaceBackup: Statement<[]>;
   #backedUpAtMs: number | undefined;
+  readonly #sums: TableSums;
+  readonly #key: SealingKey | undefined;
+  /** What map.copy holds, once `keepCopy` was called. */
+  #copied: { map: ClusterMap | undefined; vote: StoredVote; readonly onFailure: (why: string) => void } | undefined;
 
   /** `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, STORAGE_FULL */
   constructor(path: string, key?: SealingKey) {
     const options = { synchronous: "FULL", pageBytes: SMALL_PAGE_BYTES, migrations: MAP_MIGRATIONS, key } as const;
     this.#database = Database.open(path, options);
+    this.#sums = new TableSums(this.#database);
+    this.#key = key;
     try {
       this.#select = this.#database.prepare(SELECT_STATE);
       this.#replace = this.#database.prepare("INSERT OR REPLACE INTO state VALUES (1, ?, ?)");
@@ -91,17 +105,52 @@ export class SqliteMapStore implements MapStore, BackupSource {
     }
   }
 
+  /** Checks what `state` does not read. @throws QdfsError DATA_DIR_UNUSABLE */
+  check(): void {
+    checkIntegrity(this.#database);
+    void this.backedUpAtMs;
+  }
+
+  state(): MapState | undefined {
+    const map = this.load();
+    return map && { map, vote: this.loadVote(), isBackup: this.#isBackup };
+  }
+
+  /** Writes map.copy now and after each change. Adds the checksums that an earlier release has left out. */
+  keepCopy(onFailure: (why: string) => void): void {
+    this.#copied = { map: this.load(), vote: this.loadVote(), onFailure };
+    if (this.#copied.map === undefined) return;
+    const unchecked = ["state", ...(this.#hasVotes() ? ["vote"] : [])].filter((table) => !this.#sums.verify(table));
+    try {
+      for (const table of unchecked) this.#database.transaction(() => this.#sums.update(table), 0);
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // the next change adds them
+    }
+    this.updateCopy();
+  }
+
+  /** Writes map.copy again, if it is kept. */
+  updateCopy(change: Partial<Pick<MapState, "map" | "vote">> = {}): void {
+    if (this.#copied === undefined) return;
+    const { map, vote, onFailure } = Object.assign(this.#copied, change);
+    const failure = map && writeMapCopy(dirname(this.#database.path), this.#key, { map, vote, isBackup: this.#isBackup });
+    if (failure !== undefined) onFailure(messageOf(failure));
+  }
+
   load(): ClusterMap | undefined {
+    this.#sums.verify("state");
     const row = this.#database.reading(() => this.#select.row());
     return row && mapIn(row, this.#database.path);
   }
 
   async save(map: ClusterMap): Promise<void> {
     this.#save(map, false);
+    this.updateCopy({ map });
     this.#database.maintain();
   }
 
   loadVote(): StoredVote {
+    this.#sums.verify("vote");
     const database = this.#database;
     const row = database.reading(() =>
       this.#hasVotes() ? database.prepare<[Buffer]>("SELECT vote FROM vote").row() : undefined,
@@ -118,24 +167,31 @@ export class SqliteMapStore implements MapStore, BackupSource {
   }
 
   async saveVote(vote: StoredVote): Promise<void> {
+    this.#saveVote(vote);
+    this.updateCopy({ vote });
+    this.#database.maintain();
+  }
+
+  #saveVote(vote: StoredVote): void {
     const database = this.#database;
     const bytes = voteCodec.encode(vote);
     const write = (): void => {
       database.prepare<[]>(CREATE_VOTE).run();
       database.prepare<[]>("INSERT OR REPLACE INTO vote VALUES (1, ?)").run(bytes);
+      this.#sums.update("vote");
       database.markStoreLevel(Math.max(levelFor("severalSuperNodes"), storeLevelOf(vote.accepted ?? {})));
     };
     database.withReserve(() => database.transaction(write, 4 * database.pageBytes + bytes.length));
-    database.maintain();
   }
 
   #hasVotes(): boolean {
     return this.#database.prepare<[number]>("SELECT 1 FROM sqlite_schema WHERE name = 'vote'").row() !== undefined;
   }
 
-  /** Stores the map of a backup. From then on, this database is a backup. */
-  restore(map: ClusterMap): void {
-    this.#save(map, true);
+  /** Fills a new database. */
+  restore({ map, vote, isBackup }: MapState): void {
+    this.#save(map, isBackup);
+    if (vote.promised || vote.accepted) this.#saveVote(vote);
   }
 
   #save(map: ClusterMap, isBackup: boolean): void {
@@ -143,6 +199,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
     const database = this.#database;
     const write = (): void => {
       this.#replace.run(bytes, map.nextNode);
+      this.#sums.update("state");
       database.markStoreLevel(storeLevelOf(map));
       if (this.#isBackup !== isBackup) database.setKind(isBackup ? BACKUP_KIND : 0);
     };

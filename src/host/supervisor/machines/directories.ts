@@ -6,7 +6,7 @@ import { type Identity, readIdentity } from "../../../adapters/storage/files/ide
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
 import { withReserve } from "../../../adapters/storage/files/reserve.ts";
 import { volumeOf } from "../../../adapters/storage/files/volume.ts";
-import { SqliteMapStore } from "../../../adapters/storage/supernode/map-store.ts";
+import { mapInDirectory } from "../../../adapters/storage/supernode/map-repair.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
 import type { DiskFault } from "../../../core/cluster/health/disk-problem.ts";
@@ -187,13 +187,7 @@ function namesIn(path: string): readonly string[] {
 
 /** The map in a SuperNode's directory. No SuperNode may be running there. */
 export function storedMapOf({ path, identity }: ServerDirectory, keyFiles: KeyFiles | undefined): ClusterMap | undefined {
-  if (identity === undefined || !existsSync(join(path, "map.db"))) return undefined;
-  const maps = new SqliteMapStore(join(path, "map.db"), keyOf(path, keyFiles));
-  try {
-    return maps.load();
-  } finally {
-    maps.close();
-  }
+  return identity && mapInDirectory(path, keyOf(path, keyFiles));
 }
 
 function identityIn(path: string, keyFiles: KeyFiles | undefined): Identity | undefined {

@@ -1,0 +1,76 @@
+/**
+ * `map.copy` in the directory of a SuperNode: a second copy of the state in map.db, from which map-repair.ts restores that. It is
+ * written after each commit and before anybody learns of the change, so it lacks nothing that the SuperNode has acted on.
+ *
+ * The file holds a SHA-256 of the rest, a byte of flags, the map's length (32 bits, big-endian), the map and the vote.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
+import type { ClusterMap, StoredVote } from "../../../core/wire/messages.ts";
+import { syncDirectoryNow } from "../files/directory-sync.ts";
+import { fileFailure, systemCode } from "../files/file-failure.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { replaceSmallFile } from "../files/small-file.ts";
+import { storedMap } from "../stored-values.ts";
+
+export const MAP_COPY = "map.copy";
+const SUM_BYTES = 32;
+const HEADER_BYTES = 5;
+const voteCodec = codecOf("StoredVote");
+
+export interface MapState {
+  readonly map: ClusterMap;
+  readonly vote: StoredVote;
+  readonly isBackup: boolean;
+}
+
+const sumOf = (bytes: Uint8Array): Buffer => createHash("sha256").update(bytes).digest();
+
+/**
+ * Replaces the copy. If that fails, as on a full disk, the outdated copy is deleted, and the failure is returned.
+ * @throws QdfsError DATA_DIR_UNUSABLE if the outdated copy stays
+ */
+export function writeMapCopy(directory: string, key: SealingKey | undefined, { map, vote, isBackup }: MapState): unknown {
+  const [header, mapBytes] = [Buffer.alloc(HEADER_BYTES), Buffer.from(mapCodec.encode(map))];
+  header.writeUInt8(Number(isBackup));
+  header.writeUInt32BE(mapBytes.length, 1);
+  const body = Buffer.concat([header, mapBytes, voteCodec.encode(vote)]);
+  const bytes = Buffer.concat([sumOf(body), body]);
+  try {
+    replaceSmallFile(directory, MAP_COPY, key?.seal(MAP_COPY, bytes) ?? bytes, 0o600);
+    return undefined;
+  } catch (error) {
+    deleteMapCopy(directory);
+    return error;
+  }
+}
+
+function deleteMapCopy(directory: string): void {
+  try {
+    rmSync(join(directory, MAP_COPY), { force: true });
+    syncDirectoryNow(directory);
+  } catch (error) {
+    throw fileFailure(error, directory);
+  }
+}
+
+/** Returns undefined if the copy is missing, unreadable or damaged. @throws QdfsError as storedMap */
+export function readMapCopy(directory: string, key: SealingKey | undefined): MapState | undefined {
+  const path = join(directory, MAP_COPY);
+  let stored: Buffer;
+  try {
+    stored = readFileSync(path);
+  } catch (error) {
+    if (systemCode(error) === "") throw error;
+    return undefined;
+  }
+  const bytes = key === undefined ? stored : key.open(MAP_COPY, stored);
+  if (bytes === undefined) return undefined;
+  const body = bytes.subarray(SUM_BYTES);
+  if (body.length < HEADER_BYTES || !sumOf(body).equals(bytes.subarray(0, SUM_BYTES))) return undefined;
+  const mapEnd = HEADER_BYTES + body.readUInt32BE(1);
+  const map = storedMap(body.subarray(HEADER_BYTES, mapEnd), path);
+  return { map, vote: voteCodec.decode(body.subarray(mapEnd)), isBackup: body[0] === 1 };
+}
