@@ -430,6 +430,12 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: "test/datanode/replica.test.ts",
   },
   {
+    name: "outdated-map-copy-restored",
+    wrong: "a damaged map.db is replaced by a copy that lacks the changes of an earlier release",
+    edits: [{ file: "src/adapters/storage/supernode/map-repair.ts", find: "lagMs <= 0 ||", replace: "lagMs < Infinity ||" }],
+    test: "test/adapters/storage/supernode-damage.test.ts",
+  },
+  {
     name: "catalogue-goes-back",
     wrong: "the catalogue lists the last report, not the one with the highest ballot (P20)",
     edits: [
