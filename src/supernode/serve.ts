@@ -60,6 +60,9 @@ import {
 } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
 import { NewAddresses } from "./voting/new-addresses.ts";
+import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
+import { volumeOf } from "../adapters/storage/files/volume.ts";
+import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 
 export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */
@@ -175,6 +178,8 @@ async function openDirectory(options: SuperNodeOptions, undo: Undo): Promise<Ope
   if (options.existing) requireIdentity(options.dataDir);
   const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
   undo.push(() => dataDir.close());
+    const ofLocks = localLocksWarning(volumeOf(dataDir.path));
+    if (ofLocks !== undefined) runtime.log.warn(ofLocks);
   const { maps, stored } = openMaps(runtime, dataDir, undo);
   const { diskId } = dataDir.identity;
   await awaitNetwork(runtime, ownHosts, options, stored);
@@ -339,6 +344,7 @@ function assemble(options: SuperNodeOptions, joined: Joined, undo: Undo): Assemb
   );
   undo.push(() => events.close());
 
+  const replacementNotes = watchReplacementNotes(dataDir.path);
   const counter = new HeardCounter();
   const { clusterId } = begun;
   const hello = () => ({ clusterId, node: 0, version: VERSION });
@@ -371,7 +377,7 @@ function assemble(options: SuperNodeOptions, joined: Joined, undo: Undo): Assemb
     clusterKey: keys && clusterKeyHolder(keys, runtime.random),
     sign: signing && signerOf(signing, former),
     checkMap: credentials?.checkMap,
-    alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
+    alarms: () => [...[audit, anchor].flatMap((one) => one?.trouble || []), ...replacementNotes()],
     onMap: (newest) => {
       know(newest);
       newAddresses.know(newest);

@@ -1,7 +1,7 @@
 /** Finds out what the listed directories of this machine hold. These calls can block, so disk-helper.ts makes them. */
 import { accessSync, constants, existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { keyOf } from "../../../adapters/storage/data-dir.ts";
+import { keyOf, withLock } from "../../../adapters/storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../../adapters/storage/files/identity.ts";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
 import { withReserve } from "../../../adapters/storage/files/reserve.ts";
@@ -187,7 +187,7 @@ function namesIn(path: string): readonly string[] {
 
 /** The map in a SuperNode's directory. No SuperNode may be running there. */
 export function storedMapOf({ path, identity }: ServerDirectory, keyFiles: KeyFiles | undefined): ClusterMap | undefined {
-  return identity && mapInDirectory(path, keyOf(path, keyFiles));
+  return identity && withLock(path, () => mapInDirectory(path, keyOf(path, keyFiles)));
 }
 
 function identityIn(path: string, keyFiles: KeyFiles | undefined): Identity | undefined {
