@@ -5,7 +5,7 @@ import { ABSENT, compareBallots, highestBallot, isAbsent, sameBallot } from "./b
 
 type Copy = Pick<Held, "ballot" | "head">;
 
-/** Whether no replica can read the newest head. It is false unless all of them have answered, because one intact copy is enough. */
+/** Whether no replica can read the newest head. It is false unless all have answered, because one intact copy is enough. */
 export function isDamagedEverywhere(copies: readonly Copy[], replicaCount: number): boolean {
   if (copies.length < replicaCount) return false;
   const newest = copies.reduce((highest, { ballot }) => highestBallot(highest, ballot), ABSENT);

@@ -1,5 +1,5 @@
 /**
- * Puts a version from a backup back into its place in a file's history, with its number, ID and time. The head must still list the
+ * Puts a version from a backup back into its place in the history, with its number, ID and time. The head must still list the
  * version, so nothing returns that was discarded. A version whose record exists gets only its content, and keeps its attributes.
  */
 import { codeOf, QdfsError } from "../../core/base/errors.ts";

@@ -70,7 +70,7 @@ describe.each(Object.entries(KINDS))("a stored head that is %s", (_, head) => {
     for (const attempt of [client.read(PATH), client.read(PATH, { consistency: "eventual" }), client.put(PATH, bytesOf("two"))]) {
       codes.push(await cluster.until(attempt.then(() => "done", codeOf)));
     }
-    expect(codes).toEqual(["QUORUM_UNAVAILABLE", "CORRUPT", "CORRUPT"]);
+    expect(codes).toEqual(["CORRUPT", "CORRUPT", "CORRUPT"]);
     await cluster.until(client.put("/y", bytesOf("fine")));
     expect(cluster.fatal).toEqual([]);
   });

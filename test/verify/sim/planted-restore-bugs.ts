@@ -2,12 +2,40 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 const DAMAGE = "test/host/backup/restore/damage.test.ts";
+const HEALING = "test/host/backup/restore/healing.test.ts";
 const IDENTITIES = "test/host/backup/restore/identities.test.ts";
 const OVERWRITES = "test/host/backup/restore/overwrites.test.ts";
 const PLAN_FILE = "test/host/backup/restore/plan-file.test.ts";
 const PROTECTION = "test/host/backup/restore/protection.test.ts";
 
 export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/datanode/coordinator/give-up.ts", HEALING, [
+    [
+      "P67: a record is given up without asking all replicas",
+      "configuration: askingAll(at.configuration)",
+      "configuration: at.configuration",
+      "is silent",
+    ],
+    [
+      "P67: an intact record is given up",
+      "if (isDamagedEverywhere(copies, replicasOf(configuration).length))",
+      "if (true)",
+      "is silent",
+    ],
+  ]),
+  ...disabledGuards("src/core/register/damaged-head.ts", HEALING, [
+    ["a silent replica counts as damaged", "if (copies.length < replicaCount)", "if (false)", "is silent"],
+  ]),
+  ...disabledGuards("src/datanode/coordinator/reinstate.ts", HEALING, [
+    ["a version is reinstated with other content", "!isSameVersion(kept, version)", "false", "other content"],
+    ["intact locked content is replaced", "await hasContent(parts, register, kept)", "false", "other content"],
+  ]),
+  ...disabledGuards("src/host/backup/restore/lost-versions.ts", HEALING, [
+    ["a restore takes a discarded version for a lost one", "lastNumber(head) < current.version", "true", "were discarded"],
+  ]),
+  ...disabledGuards("src/host/backup/restore/restore-files.ts", HEALING, [
+    ["a restore gives up a record unasked", "if (!replaceDamaged)", "if (false)", "only on request, with 1"],
+  ]),
   ...disabledGuards("src/host/backup/restore/plan-file.ts", PLAN_FILE, [
     ["a deleted file is not restored", "if (top.tombstone)", "if (false)", "was deleted"],
     [

@@ -27,8 +27,8 @@ export interface LostRecords {
 export const NOTHING_LOST: LostRecords = { isOlder: false, versions: [] };
 
 /**
- * The line must be from this store. A discarded version is no loss: the head then remembers that its number was used, and no longer
- * lists it. `stored` is newest first.
+ * The line must be from this store. A discarded version is no loss: the head then remembers that its number was used, and
+ * no longer lists it. `stored` is newest first.
  */
 export async function findLostRecords(
   client: Client,
