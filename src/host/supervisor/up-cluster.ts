@@ -114,7 +114,7 @@ export class UpCluster {
     const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
     const places = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     if (existsSync(join(dataDir, SUPER)) && !existsSync(join(dataDir, SUPER, "map.db"))) {
-      const { replaceLostMap } = await import("../../adapters/storage/supernode/lost-map.ts");
+      const { replaceLostMap } = await import("../../adapters/storage/lost-map.ts");
       const dataNodes = places.map((name) => join(dataDir, name));
       replaceLostMap(join(dataDir, SUPER), dataNodes, keyFiles);
     }

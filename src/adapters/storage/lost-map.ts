@@ -4,18 +4,18 @@
  */
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { isInUse, keyOf } from "../data-dir.ts";
-import { FINGERPRINT_FILE } from "../files/fingerprint.ts";
-import { readIdentity } from "../files/identity.ts";
-import type { KeyFiles } from "../files/key-file.ts";
-import { withReadOnly } from "../sqlite/read-only.ts";
-import { storedMap } from "../stored-values.ts";
-import { GIVEN_UP_MAP } from "./lost-map-advice.ts";
-import { MAP_COPY } from "./map-copy.ts";
-import { writeMapDatabase } from "./map-repair.ts";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { NO_VOTE } from "../../../core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import { isInUse, keyOf } from "./data-dir.ts";
+import { FINGERPRINT_FILE } from "./files/fingerprint.ts";
+import { readIdentity } from "./files/identity.ts";
+import type { KeyFiles } from "./files/key-file.ts";
+import { withReadOnly } from "./sqlite/read-only.ts";
+import { storedMap } from "./stored-values.ts";
+import { GIVEN_UP_MAP } from "./supernode/lost-map-advice.ts";
+import { MAP_COPY } from "./supernode/map-copy.ts";
+import { writeMapDatabase } from "./supernode/map-repair.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { NO_VOTE } from "../../core/cluster/map/votes.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 /** `directory` is that of the SuperNode. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, WRONG_KEY, STORAGE_FULL */
 export function replaceLostMap(directory: string, dataNodes: readonly string[], keyFiles: KeyFiles | undefined): void {
