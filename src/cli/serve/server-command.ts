@@ -29,7 +29,7 @@ import { type ServerRole, type ServerStart, trialDirectory } from "./trial-direc
 export const HTTP_PORT_OFFSET = 80;
 const DISK_WATCH_MS = 1_000;
 /** On a network or FUSE volume, each check sends requests. Processes check at the same moment, so that they share look-ups. */
-const REMOTE_DISK_WATCH_MS = 10_000;
+const REMOTE_DISK_WATCH_MS = 60_000;
 /** The largest number of DataNodes that a flag may name. */
 export const NODES_MAX = 1_000;
 

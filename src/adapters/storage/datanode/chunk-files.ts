@@ -55,7 +55,7 @@ import { directoryRemoved } from "../files/removed-directory.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
 import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealing-key.ts";
-import { SpaceSampler } from "../files/space-sampler.ts";
+import { SpaceSampler, statfsByDescriptor } from "../files/space-sampler.ts";
 import { volumeOf } from "../files/volume.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
@@ -139,12 +139,12 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#inodes = new InodeCounter(this.#chunks);
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
-    const stamp = (): string => `${this.#serial} ${this.#changes} ${databaseStamp()}`;
-    const isLocal = volumeOf(this.#chunks).kind === "local";
-    this.#remoteSpace = isLocal ? undefined : new SpaceSampler(realRuntime().clock, () => statfsSync(this.#chunks), stamp);
     clearDirectory(this.#incoming);
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
+    const stamp = (): string => `${this.#serial} ${this.#changes} ${databaseStamp()}`;
+    const isLocal = volumeOf(this.#chunks).kind === "local";
+    this.#remoteSpace = isLocal ? undefined : new SpaceSampler(realRuntime().clock, statfsByDescriptor(this.#chunks), stamp);
     this.#device = String(statSync(this.#chunks).dev);
     const there = new Set(readdirSync(this.#chunks));
     for (const prefix of PREFIXES) if (!there.has(prefix)) mkdirSync(join(this.#chunks, prefix));
