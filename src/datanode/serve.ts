@@ -9,6 +9,7 @@ import { openAuditLog } from "../adapters/storage/files/audit-files.ts";
 import { diskSpace } from "../adapters/storage/files/disk-space.ts";
 import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
+import { withDamageAdvice } from "../adapters/storage/salvage-advice.ts";
 import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
 import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
@@ -109,10 +110,12 @@ export interface ServedDataNode {
 export async function serveDataNode(options: DataNodeOptions): Promise<ServedDataNode> {
   const { runtime } = options;
   const undo: (() => unknown)[] = [];
+  let withAdvice = withOperatorAdvice;
   try {
     if (options.existing) requireIdentity(options.dataDir);
     const dataDir = openDataDir(options.dataDir, "datanode", runtime.random, options.keyFiles);
     undo.push(() => dataDir.close());
+    withAdvice = (error) => withOperatorAdvice(withDamageAdvice(error, dataDir.path, dataDir.identity));
     const isNew = dataDir.identity.clusterId === "";
     const { key, setAsideLog } = dataDir;
     if (setAsideLog !== undefined)
@@ -200,7 +203,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       audit,
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],
-      onFatal: (error) => endProcess(withOperatorAdvice(error)),
+      onFatal: (error) => endProcess(withAdvice(error)),
       onMap: (map) => {
         trust.know(map);
         http.recheck();
@@ -242,7 +245,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     };
   } catch (error) {
     for (const step of undo.reverse()) step();
-    throw withOperatorAdvice(error);
+    throw withAdvice(error);
   }
 }
 

@@ -33,6 +33,7 @@ import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, write
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
+import { adviseOnDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
 import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
 import { adviseOnLostMap } from "./supernode/lost-map-advice.ts";
@@ -77,19 +78,24 @@ const LOST_VOTES =
   "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node";
 const IF_TORN =
   "Keep this directory. If it is a file copy of a running server, the database may have changed while it was read: copy it again, or restore another backup into an empty directory. Backups by `qdfs backup --to` do not have this risk";
-const IF_DAMAGED = "Only if other DataNodes have its data, use an empty directory to join as a new node";
 export const LOCK = "lock.db";
 /** The leftovers of an interrupted first start, which an empty data directory may contain. */
 const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
 
 /**
  * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
- * encrypted, and makes a new directory encrypted.
+ * encrypted, and makes a new directory encrypted. With `mayBeDamaged`, its database is not checked.
  * @throws QdfsError DATA_DIR_LOCKED (another process uses it), DATA_DIR_UNUSABLE (not a directory, not accessible, not from qdfs,
  * of another role, of a newer format, damaged, incomplete, not encrypted), WRONG_KEY, LOCAL_FILE (the key file), BAD_USAGE (the
  * key file is in the directory), STORAGE_FULL. The directory is left as it was.
  */
-export function openDataDir(path: string, role: ServerRole, random: Random, keyFiles?: KeyFiles): DataDir {
+export function openDataDir(
+  path: string,
+  role: ServerRole,
+  random: Random,
+  keyFiles?: KeyFiles,
+  { mayBeDamaged = false }: { readonly mayBeDamaged?: boolean } = {},
+): DataDir {
   try {
     // The key file is checked before anything is created.
     if (keyFiles !== undefined) readKeyFile(keyFiles.current, !existsSync(join(path, "identity.json")));
@@ -101,9 +107,10 @@ export function openDataDir(path: string, role: ServerRole, random: Random, keyF
       // Read it again under the lock: another process may have just created it.
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
-      const hasMap = role === "supernode" && identity.clusterId !== "";
+      const checks = identity.clusterId !== "" && !mayBeDamaged;
+      const hasMap = role === "supernode" && checks;
       const mapDamage = hasMap ? withReserve(path, () => repairMap(path, key)) : undefined;
-      const setAsideLog = identity.clusterId === "" ? undefined : withReserve(path, () => checkDatabase(path, identity, key));
+      const setAsideLog = checks ? withReserve(path, () => checkDatabase(path, identity, key)) : undefined;
       if (identity !== stored) writeIdentity(path, identity);
       return Object.assign(new OpenDataDir(path, identity, key, unlock.release, setAsideLog), { mapDamage });
     } catch (error) {
@@ -337,7 +344,9 @@ function lock(path: string): { release: () => void; undo: () => void } {
 }
 
 /** Looks for damage before the database is opened for writing, which would change it. Returns `setAsideLog`. */
-function checkDatabase(path: string, { role }: Identity, key: SealingKey | undefined): string | undefined {
+function checkDatabase(path: string, identity: Identity, key: SealingKey | undefined): string | undefined {
+  const { role } = identity;
+  refuseUnfinishedSalvage(path);
   const file = join(path, DATABASE[role]);
   const size = statSync(file, { throwIfNoEntry: false })?.size;
   const lost =
@@ -349,7 +358,11 @@ function checkDatabase(path: string, { role }: Identity, key: SealingKey | undef
   if (lacksLog && !containsItsLog(file, key)) {
     const name = DATABASE[role];
     const ifCopied = `If nobody has deleted the log, but a program such as sqlite3 has opened ${name} since the crash, nothing is lost: delete ${name}-open, and start again`;
-    throw unusable(path, `${name}-wal is missing, and with it data that was not in ${name} yet: ${lost}. ${ifCopied}`);
+    const orSalvage = role === "datanode" ? `. If the log is lost and no other copy exists, run ${salvageCommand(path)}` : "";
+    throw unusable(
+      path,
+      `${name}-wal is missing, and with it data that was not in ${name} yet: ${lost}. ${ifCopied}${orSalvage}`,
+    );
   }
   const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
   try {
@@ -360,10 +373,10 @@ function checkDatabase(path: string, { role }: Identity, key: SealingKey | undef
     if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}`);
     return undefined;
   } catch (error) {
-    if (!(error instanceof QdfsError) || !isDamage(error)) throw error;
+    if (!(error instanceof QdfsError) || !isDamage(error)) throw withDamageAdvice(error, path, identity);
     throw new QdfsError(
       error.code,
-      `${error.message}. ${IF_TORN}. ${role === "datanode" ? IF_DAMAGED : adviseOnLostMap(path)}`,
+      `${error.message}. ${IF_TORN}. ${role === "datanode" ? adviseOnDamage(path, identity) : adviseOnLostMap(path)}`,
       error.details,
     );
   } finally {

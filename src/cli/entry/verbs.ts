@@ -260,6 +260,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/maintenance/confirm-clock.ts")).ConfirmClockCommand,
   },
   {
+    name: "salvage",
+    category: "After a failure",
+    summary: "rescue the intact records of a damaged database",
+    load: async () => (await import("../commands/maintenance/salvage.ts")).SalvageCommand,
+  },
+  {
     name: "confirm-restore",
     category: "After a failure",
     summary: "resume expiry after a data directory was restored",

@@ -24,7 +24,7 @@ function numberAt(page: Buffer, start: number, sizeBytes: number): number {
 }
 
 /** Reads a signed integer of up to eight bytes with seven bits each, and a ninth byte with eight bits. */
-function varintAt(page: Buffer, start: number): { readonly value: number; readonly end: number } {
+export function varintAt(page: Buffer, start: number): { readonly value: number; readonly end: number } {
   let value = 0;
   for (let at = start; at < start + 8; at++) {
     const byte = page[at] ?? 0;

@@ -65,7 +65,7 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
  * Gives the copy the owner and the mode of the database. A volume may refuse that, because it maps all users to one or has no
  * owners. The refusal is harmless unless it would take the database away from its owner.
  */
-function copyPermissions(path: string, copy: number): void {
+export function copyPermissions(path: string, copy: number): void {
   const { mode, uid, gid } = statSync(path);
   const isWritableByAll = (): boolean => (fstatSync(copy).mode & 0o666) === 0o666;
   unlessRefused(() => fchmodSync(copy, mode & 0o777));

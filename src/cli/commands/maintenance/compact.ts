@@ -1,12 +1,11 @@
-import { readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatSize } from "../../../core/base/units.ts";
-import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../../host/supervisor/up-directory.ts";
 import { QdfsCommand } from "../../base/base-command.ts";
-import { encryptionOptions, keyFilesOf } from "../../flags/encryption-flags.ts";
+import { encryptionOptions } from "../../flags/encryption-flags.ts";
 import type { Output } from "../../output/output.ts";
+import { dataNodesIn, keyFilesFor, requireStopped } from "../../serve/stopped-directory.ts";
 
 export class CompactCommand extends QdfsCommand {
   static override paths = [["compact"]];
@@ -35,22 +34,16 @@ export class CompactCommand extends QdfsCommand {
 
   override async run(output: Output): Promise<Exit> {
     if (this.directory === "") throw new QdfsError("BAD_USAGE", "DIR is empty");
-    const [{ isInUse, openDataDir }, { SqliteNodeStore }, { realRuntime }, { minioKmsOf }, { readIdentity }] = await Promise.all([
+    const [{ openDataDir }, { SqliteNodeStore }, { realRuntime }] = await Promise.all([
       import("../../../adapters/storage/data-dir.ts"),
       import("../../../adapters/storage/datanode/node-store.ts"),
       import("../../../adapters/runtime/runtime.ts"),
-      import("../../serve/minio-encryption.ts"),
-      import("../../../adapters/storage/files/identity.ts"),
     ]);
     const { dryRun } = this;
-    const paths = dataNodesIn(resolve(this.directory), (path) => readIdentity(path)?.role === "datanode");
-    const used = paths.find(isInUse);
-    if (used !== undefined)
-      throw new QdfsError("DATA_DIR_LOCKED", `a server uses ${used}`, { path: used, hint: "stop the server first" });
+    const paths = await dataNodesIn(resolve(this.directory));
+    await requireStopped(paths);
     for (const path of paths) {
-      const keyFile = this.keyFile ?? (readIdentity(path)?.dataKey ? minioKmsOf(process.env)?.keyFile : undefined);
-      const keyFiles = keyFilesOf({ encrypt: this.encrypt || keyFile !== undefined, keyFile, oldKeyFile: undefined });
-      const dataDir = openDataDir(path, "datanode", realRuntime("warn").random, keyFiles);
+      const dataDir = openDataDir(path, "datanode", realRuntime("warn").random, await keyFilesFor(path, this));
       try {
         const file = dataDir.file("node.db");
         const sizes = SqliteNodeStore.rewrite(file, dataDir.key, dryRun);
@@ -63,21 +56,4 @@ export class CompactCommand extends QdfsCommand {
     }
     return Exit.DONE;
   }
-}
-
-/** The directory if it is a DataNode's, or those of the DataNodes in it. @throws QdfsError LOCAL_FILE, DATA_DIR_UNUSABLE */
-function dataNodesIn(directory: string, isDataNode: (path: string) => boolean): readonly string[] {
-  const roots = [...new Set([directory, clusterRootOf(directory)])];
-  try {
-    const servers = roots.flatMap((root) =>
-      readdirSync(root)
-        .filter(isServerDirectory)
-        .map((name) => join(root, name)),
-    );
-    const found = [directory, ...servers.sort()].filter(isDataNode);
-    if (found.length > 0) return found;
-  } catch (error) {
-    throw asDataDirFailure(error, directory);
-  }
-  throw new QdfsError("DATA_DIR_UNUSABLE", `${directory} holds no data of a DataNode`, { path: directory });
 }

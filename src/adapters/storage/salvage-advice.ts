@@ -1,0 +1,40 @@
+/** Says what the owner of a DataNode can do whose database is damaged. */
+import { existsSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import type { Identity } from "./files/identity.ts";
+import { isDamage } from "./sqlite/sqlite.ts";
+
+/** This file exists while a salvage exchanges the databases (salvage/swap.ts). */
+export const SALVAGE_PLAN = "salvage.json";
+
+export function salvageCommand(dataDir: string): string {
+  return `\`${shellCommand`qdfs salvage ${resolve(dataDir)}`}\``;
+}
+
+/** The cluster map is in the damaged database, so only the layout hints at other disks. The salvage itself reads the map. */
+export function adviseOnDamage(dataDir: string, { node, dataKey }: Identity): string {
+  const has = (name: string): boolean => existsSync(join(dirname(resolve(dataDir)), name));
+  const isOnlyDisk = basename(dataDir) === "dn1" && has("node_count") && !has("dn2") && !has("machine.json");
+  const command = `${salvageCommand(dataDir)}${dataKey === undefined ? "" : " with the server's --key-file"}`;
+  const salvage = `stop the server, and run ${command}, which rescues the intact records and names what is lost`;
+  if (isOnlyDisk) return `To repair the database, ${salvage}`;
+  return `Only if other DataNodes have its data, use an empty directory in its place, and run \`qdfs replace ${nodeName(node)}\`. Otherwise ${salvage}`;
+}
+
+/** Adds the advice to an error about a damaged or unreadable node.db. Other errors are returned unchanged. */
+export function withDamageAdvice(error: unknown, dataDir: string, identity: Identity): unknown {
+  if (!(error instanceof QdfsError) || identity.role !== "datanode" || error.message.includes("qdfs salvage")) return error;
+  const isUnreadable = /^SQLITE_IOERR_(READ|CORRUPTFS)$/.test(String(error.details.sqlite));
+  if (!isDamage(error) && !isUnreadable) return error;
+  return new QdfsError(error.code, `${error.message}. ${adviseOnDamage(dataDir, identity)}`, error.details);
+}
+
+/** @throws QdfsError DATA_DIR_UNUSABLE */
+export function refuseUnfinishedSalvage(path: string): void {
+  if (existsSync(join(path, "node.db")) || !existsSync(join(path, SALVAGE_PLAN))) return;
+  const why = `a salvage was interrupted. Run ${salvageCommand(path)} again, which completes it`;
+  throw new QdfsError("DATA_DIR_UNUSABLE", `data directory ${path}: ${why}`, { path });
+}

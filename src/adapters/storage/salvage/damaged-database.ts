@@ -1,0 +1,51 @@
+/** Opens the files of a database for reading without SQLite, and decides whether its write-ahead log counts. */
+import { readFileSync } from "node:fs";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { lostItsLog } from "../sqlite/open-mark.ts";
+import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import type { Value } from "./cells.ts";
+import { FailingFile } from "./failing-file.ts";
+import { PageScan } from "./page-scan.ts";
+import { type Pages, pagesOf } from "./pages.ts";
+
+export function* rowsOf(pages: Pages, table: string): Generator<readonly Value[], undefined> {
+  for (const found of new PageScan(pages).reachable([table])) if (found.type === "row" && !found.isSuspect) yield found.values;
+}
+
+/** The two numbers of log-stamp.ts. They are NaN if the stamp cannot be read. */
+function stampOf(pages: Pages): { readonly base: number; readonly serial: number } {
+  const found = /^(\d{15}) (\d{15})$/.exec(String(rowsOf(pages, "log_stamp").next().value?.[1]));
+  return { base: Number(found?.[1]), serial: Number(found?.[2]) };
+}
+
+export class DamagedDatabase {
+  readonly #file: FailingFile;
+  readonly #log: FailingFile;
+  readonly pages: Pages;
+  /** Why the latest changes may be missing. */
+  readonly logProblem: "is missing" | "is damaged" | "is from another time than the database" | undefined;
+
+  /** `usualPageBytes` applies if the header is damaged. */
+  constructor(path: string, key: SealingKey | undefined, usualPageBytes: number) {
+    this.#file = new FailingFile(path);
+    this.#log = new FailingFile(`${path}-wal`);
+    const stated = this.#file.read(16, 2).readUInt16BE(0);
+    const pageBytes = [SMALL_PAGE_BYTES, LARGE_PAGE_BYTES].includes(stated) ? stated : usualPageBytes;
+    const [alone, logged] = [pagesOf(this.#file, undefined, pageBytes, key), pagesOf(this.#file, this.#log, pageBytes, key)];
+    const [{ serial }, range] = [stampOf(alone), stampOf(logged)];
+    const isMismatched = serial < range.base || serial > range.serial;
+    this.pages = isMismatched ? alone : logged;
+    if (isMismatched) this.logProblem = "is from another time than the database";
+    else if (logged.frames.isDamaged || this.#log.badSectors.size > 0) this.logProblem = "is damaged";
+    else if (lostItsLog(path) && Number(readFileSync(`${path}-open`, "utf8")) !== serial) this.logProblem = "is missing";
+  }
+
+  get badSectors(): number {
+    return this.#file.badSectors.size + this.#log.badSectors.size;
+  }
+
+  [Symbol.dispose](): void {
+    this.#file[Symbol.dispose]();
+    this.#log[Symbol.dispose]();
+  }
+}

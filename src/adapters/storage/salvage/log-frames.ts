@@ -1,0 +1,63 @@
+/**
+ * Finds the committed pages in a write-ahead log (www.sqlite.org/fileformat2.html). SQLite stops at the first damaged frame, and
+ * so drops all later transactions. This reader goes on, because a frame can be verified with the checksum stored in the one
+ * before it.
+ */
+import type { ByteSource } from "./failing-file.ts";
+
+const [HEADER_BYTES, FRAME_HEADER_BYTES] = [32, 24];
+
+export interface LogFrames {
+  /** The offset of the newest committed copy of each page. */
+  readonly offsets: ReadonlyMap<number, number>;
+  /** The size of the database after the last commit, or 0 if there is none. */
+  readonly pageCount: number;
+  /** Whether a committed page may be missing, so that an outdated copy is read in its place. */
+  readonly isDamaged: boolean;
+}
+
+export const NO_FRAMES: LogFrames = { offsets: new Map(), pageCount: 0, isDamaged: false };
+
+/** All platforms of qdfs are little-endian, and so are their checksums. */
+function hasChecksum(before: Buffer, parts: readonly Buffer[], stored: Buffer): boolean {
+  let [a, b] = [before.readInt32BE(0), before.readInt32BE(4)];
+  for (const part of parts) {
+    for (let at = 0; at < part.length; at += 8) {
+      a = (a + part.readInt32LE(at) + b) | 0;
+      b = (b + part.readInt32LE(at + 4) + a) | 0;
+    }
+  }
+  return a === stored.readInt32BE(0) && b === stored.readInt32BE(4);
+}
+
+export function readLogFrames(log: ByteSource, pageBytes: number): LogFrames {
+  const frameBytes = FRAME_HEADER_BYTES + pageBytes;
+  if (log.sizeBytes < HEADER_BYTES + frameBytes) return NO_FRAMES;
+  const header = log.read(0, HEADER_BYTES);
+  let before = header.subarray(24);
+  const hasHeader = header[0] !== 0 && hasChecksum(Buffer.alloc(8), [header.subarray(0, 24)], before);
+  // The salt tells this log's frames from those of earlier logs, which follow them in the file.
+  let salt = hasHeader ? header.subarray(16, 24) : undefined;
+  const [offsets, pending] = [new Map<number, number>(), new Map<number, number>()];
+  let [pageCount, isDamaged, hasSkipped] = [0, !hasHeader, false];
+  for (let start = HEADER_BYTES; start + frameBytes <= log.sizeBytes; start += frameBytes) {
+    const frame = log.read(start, frameBytes);
+    const [number, countAfter, stored] = [frame.readUInt32BE(0), frame.readUInt32BE(4), frame.subarray(16, 24)];
+    const isIntact = number > 0 && hasChecksum(before, [frame.subarray(0, 8), frame.subarray(FRAME_HEADER_BYTES)], stored);
+    before = stored;
+    if (isIntact) salt ??= frame.subarray(8, 16);
+    const isOurs = salt?.equals(frame.subarray(8, 16)) === true;
+    // A damaged copy is of more use than an outdated one, because its rows are verified one by one.
+    if (isOurs) pending.set(number, start + FRAME_HEADER_BYTES);
+    // A power loss can also tear the last transaction, but then it was not acknowledged. The two cases look alike.
+    if (isOurs && !isIntact && countAfter > 0) isDamaged = true;
+    if (!isOurs || !isIntact) hasSkipped = true;
+    else if (countAfter > 0) {
+      for (const [page, offset] of pending) offsets.set(page, offset);
+      pending.clear();
+      pageCount = countAfter;
+      isDamaged ||= hasSkipped;
+    }
+  }
+  return { offsets, pageCount, isDamaged };
+}

@@ -1,0 +1,30 @@
+/** The decrypted pages of a database and its write-ahead log, read without SQLite. */
+import type { SealingKey } from "../files/sealing-key.ts";
+import type { ByteSource } from "./failing-file.ts";
+import { type LogFrames, NO_FRAMES, readLogFrames } from "./log-frames.ts";
+import { CIPHER_RESERVED_BYTES, decryptPage } from "./page-cipher.ts";
+
+export interface Pages {
+  readonly count: number;
+  readonly pageBytes: number;
+  /** The part of a page that is not reserved for the cipher. */
+  readonly usableBytes: number;
+  readonly frames: LogFrames;
+  /** Returns the usable bytes. They are all zero if the page is missing or cannot be decrypted. */
+  read(number: number): Buffer;
+}
+
+/** The caller names the page size, because the header may be damaged. */
+export function pagesOf(file: ByteSource, log: ByteSource | undefined, pageBytes: number, key: SealingKey | undefined): Pages {
+  const frames = log === undefined ? NO_FRAMES : readLogFrames(log, pageBytes);
+  const secret = key && Buffer.from(key.derived("database"));
+  const usableBytes = pageBytes - (secret === undefined ? 0 : CIPHER_RESERVED_BYTES);
+  const inFile = Math.ceil(file.sizeBytes / pageBytes);
+  const read = (number: number): Buffer => {
+    const offset = frames.offsets.get(number);
+    const page = log && offset !== undefined ? log.read(offset, pageBytes) : file.read((number - 1) * pageBytes, pageBytes);
+    if (secret !== undefined && !decryptPage(secret, number, page)) page.fill(0);
+    return page.subarray(0, usableBytes);
+  };
+  return { count: frames.pageCount || inFile, pageBytes, usableBytes, frames, read };
+}
