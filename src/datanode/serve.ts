@@ -43,6 +43,9 @@ import { beginIncarnation } from "./replica/witness.ts";
 import { obtainServerKeys, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
 import { newestFileMs } from "./unconfirmed-restore.ts";
+import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
+import { volumeOf } from "../adapters/storage/files/volume.ts";
+import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 
 /** Hexadecimal digits in the id of an incarnation. */
 const INCARNATION_DIGITS = 16;
@@ -115,6 +118,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     if (options.existing) requireIdentity(options.dataDir);
     const dataDir = openDataDir(options.dataDir, "datanode", runtime.random, options.keyFiles);
     undo.push(() => dataDir.close());
+    const ofLocks = localLocksWarning(volumeOf(dataDir.path));
+    if (ofLocks !== undefined) runtime.log.warn(ofLocks);
     withAdvice = (error) => withOperatorAdvice(withDamageAdvice(error, dataDir.path, dataDir.identity));
     const isNew = dataDir.identity.clusterId === "";
     const { key, setAsideLog } = dataDir;
@@ -201,6 +206,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       rebalanceBytesPerSec: options.rebalanceBytesPerSec,
       stripesSpeed: options.stripesSpeed,
       audit,
+      replacementNotes: watchReplacementNotes(dataDir.path),
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],
       onFatal: (error) => endProcess(withAdvice(error)),

@@ -22,6 +22,7 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
+import { requireClaim } from "../claims/claim.ts";
 
 export interface RewriteSizes {
   readonly beforeBytes: number;
@@ -52,6 +53,7 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
       closeSync(file);
     }
     syncDirectoryNow(dirname(path)); // after a power loss, the old log must not reappear beside the new database
+    requireClaim(dirname(path), 0);
     renameSync(copy, path);
     syncDirectoryNow(dirname(path));
     return { beforeBytes, afterBytes: statSync(path).size };
