@@ -1,5 +1,6 @@
 /** The interfaces between a DataNode and its disk. The ports that every process has are in ports.ts. */
 
+import { detailsOf } from "./base/error-details.ts";
 import type { ChunkId, Path } from "./base/ids.ts";
 import type { Inodes } from "./base/inodes.ts";
 import type { AllocateBytes } from "./base/memory/buffer-pool.ts";
@@ -230,6 +231,13 @@ export interface Damage {
   readonly part: DamagedPart;
   /** An example of what is wrong, for people. */
   readonly why: string;
+  /** Whole records are unreadable, so scans may leave out files. Other replicas cannot repair that. */
+  readonly hidesFiles?: boolean;
+}
+
+/** Whether a call of the store has failed because of damage that it has recorded. It has written nothing, and can still be used. */
+export function isKnownDamage(error: unknown): boolean {
+  return detailsOf(error, "DATA_DIR_UNUSABLE").isKnown === true;
 }
 
 /** Stands for a head that does not match its checksum. No release can decode it, so all of them prefer another replica's head. */
@@ -237,7 +245,7 @@ export const DAMAGED_HEAD: Uint8Array = Uint8Array.of(0xff);
 
 /**
  * A store never returns a record that it can tell is damaged. If only the head is wrong, readers get DAMAGED_HEAD with the true
- * ballot. If the path or the ballot is wrong or unreadable, look-ups of that file throw DATA_DIR_UNUSABLE, and scans of the log or
+ * ballot. If the path or the ballot is wrong or unreadable, look-ups of that file and the log throw DATA_DIR_UNUSABLE, and scans of
  * the rows leave it out. While `paths` is damaged, `pathsAfter` and look-ups that find nothing throw that error, too. Each read
  * records the damage that it meets, so whoever relies on a complete scan must ask `damage` after it.
  */
@@ -246,6 +254,11 @@ export interface NodeStore {
   damage(): readonly Damage[];
   /** Records damage that a caller has noticed. It ends when a whole later check of the database finds that part intact. */
   reportDamage(part: DamagedPart, why: string): void;
+  /**
+   * Does a bounded step of a check of the whole database, which updates `damage` and repairs what it can. `begins` starts a new
+   * check. Returns whether more is left. Call it only between commits. A store in memory needs none.
+   */
+  checkStep?(begins: boolean): boolean;
   /**
    * A hint that `register` will be called, or `current` if `withContent` is true. Resolves when that call will probably not wait
    * for the disk. Returns undefined if there is nothing to wait for. Never fails.
@@ -259,7 +272,7 @@ export interface NodeStore {
   content(path: Path, operationId: string): Uint8Array | undefined;
   /**
    * Makes all writes durable (fsync) before it resolves. Only one commit at a time.
-   * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
+   * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the process must end, unless `isKnownDamage`)
    */
   commit(writes: NodeWrites): Promise<void>;
   /**
@@ -282,8 +295,8 @@ export interface NodeStore {
    */
   pathsAfter(after: string, limit: number): readonly Path[];
   /**
-   * What is stored of a file, read from disk. Neither uses nor fills the caches. Undefined: nothing is stored, or the row
-   * of the accepted value cannot be found. Call it only between commits.
+   * What is stored of a file, read from disk. Neither uses nor fills the caches. Undefined: nothing is stored.
+   * Call it only between commits.
    */
   held(path: Path): HeldFile | undefined;
   /** Like `pathsAfter`, for the rows of the chunk index, in the order of their names (wire/owned-chunk.ts). */

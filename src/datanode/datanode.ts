@@ -8,6 +8,7 @@ import { assert, codeOf, QdfsError } from "../core/base/errors.ts";
 import { checkedName } from "../core/base/register-name.ts";
 import { isReplica } from "../core/cluster/map/map.ts";
 import { isJoining } from "../core/cluster/map/rebalance-plan.ts";
+import { isKnownDamage } from "../core/datanode-ports.ts";
 import { CEILING_STEP, DRAIN_MS } from "../core/limits.ts";
 import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from "../core/ports.ts";
 import type { BallotCounter } from "../core/register/counter.ts";
@@ -204,7 +205,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
       await this.#parts.housekeeping.storeHeard();
       await this.#parts.replica.flush();
     } catch (error) {
-      if (codeOf(error) !== "STORAGE_FULL") throw error; // everything that was answered is on disk
+      if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) throw error; // everything that was answered is on disk
     } finally {
       this.#given.store.close();
     }

@@ -44,7 +44,7 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
       repairs.chunks.retryNow();
       repairs.antiEntropy.findings.diskIsChecked();
     }
-    const { state } = scrub;
+    const { state, databaseFindings } = scrub;
     return {
       pass: state?.pass ?? 0,
       running: state !== undefined && state.finishedAtMs === 0,
@@ -58,11 +58,11 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
       files: state?.files ?? 0,
       contents: state?.contents ?? 0,
       chunks: state?.chunks ?? 0,
-      found: scrub.found,
+      found: scrub.found + databaseFindings.length,
       repaired: scrub.repaired,
-      unrepaired: copyFaults.openCount,
+      unrepaired: copyFaults.openCount + databaseFindings.length,
       untried: files.untried + repairs.chunks.untried + stripes.shards.untried,
-      findings: copyFaults.since(scrub.since).map(plain),
+      findings: [...copyFaults.since(scrub.since).map(plain), ...databaseFindings],
     };
   }
 

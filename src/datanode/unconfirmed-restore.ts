@@ -5,7 +5,6 @@
  */
 import { formatSnapshotTime } from "../core/cluster/map/snapshot.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
-import { allChangesAfter } from "../core/store-page.ts";
 import { readableHead } from "../core/wire/codec.ts";
 import type { ConfirmRestoreReply } from "../core/wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
@@ -17,8 +16,14 @@ const NO_FILES = 1;
 
 /** When the newest file was written. Repairs also log older ones, so this looks at the last NEWEST_AMONG changes. */
 export function newestFileMs(store: NodeStore): number {
-  const last = allChangesAfter(store, Math.max(0, store.sequence - NEWEST_AMONG));
-  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : (readableHead(head)?.current.writtenAtMs ?? 0))));
+  let newestMs = 0;
+  // Unlike the change log, this scan passes over damaged rows.
+  for (let after: number | undefined = Math.max(0, store.sequence - NEWEST_AMONG); after !== undefined; ) {
+    const rows = store.headsAfter(after, NEWEST_AMONG);
+    newestMs = Math.max(newestMs, ...rows.map(({ head }) => readableHead(head)?.current.writtenAtMs ?? 0));
+    after = rows.at(-1)?.sequence;
+  }
+  return newestMs;
 }
 
 /** Marks the database of a stopped DataNode, before the restore begins. */

@@ -56,7 +56,8 @@ const BY_CODE = {
   // `forgotten`: the file's head no longer remembers operations as old as this one (P12).
   OUTCOME_UNKNOWN: { forgotten: "boolean" },
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
-  DATA_DIR_UNUSABLE: { sqlite: "string", damaged: "boolean" },
+  // `isKnown`: the DataNode has recorded the damage, and goes on serving what is intact.
+  DATA_DIR_UNUSABLE: { isKnown: "boolean", sqlite: "string", damaged: "boolean" },
   // `isFreeing`: the DataNode is purging deleted data to make room (P60).
   OVERLOADED: { isFreeing: "boolean" },
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk

@@ -12,6 +12,7 @@
 
 import { nextRunMs, Pauses } from "../base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf } from "../base/errors.ts";
+import { isKnownDamage } from "../datanode-ports.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import type { WorkerReport } from "../wire/messages.ts";
 import { TimeSlice } from "./time-slice.ts";
@@ -20,13 +21,15 @@ import { TimeSlice } from "./time-slice.ts";
 const PAUSED_CHECK_MS = 1_000;
 /** Every heartbeat carries the last error of each worker, so its length is limited. */
 const ERROR_CHARS_MAX = 300;
+/** When a step that has met a damaged database is tried again. */
+const DAMAGE_RETRY_MS = 5_000;
 
 /** What all workers of a server have in common. */
 export interface WorkerContext {
   readonly runtime: Runtime;
   /** Whether clients are active. Without it, the server's workers never yield. */
   readonly hasClients?: () => boolean;
-  /** Called if a step or a task rejects. The process must end, so workers handle expected failures themselves. */
+  /** Called if a step or a task rejects, except for known damage. The process must end, so workers handle other failures. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -124,7 +127,8 @@ export class Worker {
       () => void this.#tasks.delete(tracked),
       (error: unknown) => {
         this.#tasks.delete(tracked);
-        this.#context.onFatal(error);
+        if (isKnownDamage(error)) this.recordOrThrow(error);
+        else this.#context.onFatal(error);
       },
     );
     this.#tasks.add(tracked);
@@ -158,6 +162,9 @@ export class Worker {
         hasMore = result instanceof Promise ? await result : false; // a synchronous step is rescheduled synchronously
         if (hasMore === true && this.slice.isOver()) await this.yieldIfDue();
       } while ((hasMore === true || this.#isWoken) && !this.#isStopped);
+    } catch (error) {
+      if (isKnownDamage(error)) this.schedule(Math.min(DAMAGE_RETRY_MS, this.#options.intervalMs?.() ?? DAMAGE_RETRY_MS));
+      throw error;
     } finally {
       this.#isStepping = false;
     }

@@ -58,6 +58,7 @@ export class InventoryService {
       };
     }
     const rows = this.#store.pathsAfter(after, most);
+    if (this.#store.damage().some(({ hidesFiles }) => hidesFiles)) requireUndamaged(this.#store, "records");
     const here = rows.filter((path) => wanted.has(partitionOf(map, path)));
     const [paths, next] = fitting(here, rows.at(-1) ?? "", (path) => [path, path.length]);
     // Send `forgotten` with the last page. Then it covers everything that was erased during the scan (P14).

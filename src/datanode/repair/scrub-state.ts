@@ -14,6 +14,10 @@ export interface ScrubState {
   readonly startedAtMs: number;
   /** 0 until the pass has ended. */
   readonly finishedAtMs: number;
+  /** Whether the database has checked itself, which it does before the phases. */
+  isChecked?: boolean;
+  /** Why this pass had to leave something out. */
+  skipped?: string | undefined;
   /** Rows of the database come first, then chunk files, then shards. */
   phase: "rows" | "chunks" | "shards";
   /** The last row that was read, and the last one that belongs to this pass. Later rows belong to the next pass. */
@@ -46,6 +50,8 @@ const StoredState = v.object({
   ...v.entriesFromList(["pass", "startedAtMs", "finishedAtMs", "afterRow", "throughRow"], Integer),
   ...v.entriesFromList(["bytes", "files", "contents", "chunks", "found", "repaired"], Integer),
   forced: v.boolean(),
+  isChecked: v.exactOptional(v.boolean()),
+  skipped: v.exactOptional(v.string()),
   phase: v.picklist(["rows", "chunks", "shards"]),
   afterChunk: v.string(),
 });

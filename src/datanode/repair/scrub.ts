@@ -4,9 +4,7 @@
  * order, then the files of chunks and shards. For the accepted value of each file, it also checks that everything in the head is
  * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served.
  *
- * It verifies inline bytes and chunks by their checksums, and heads as far as FileRepair can. It has two limits. Bytes in the
- * system's cache are read from there. And promises, marks, cursors and the map have no checksum in the database; SQLite checks
- * its own structure when the database is opened.
+ * Before that, the database checks its records and indexes (NodeStore.checkStep). Bytes in the system's cache are read from there.
  *
  * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.
@@ -26,7 +24,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
 import { confirmsOf, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { Confirm, Head } from "../../core/wire/messages.ts";
+import type { Confirm, Finding, Head } from "../../core/wire/messages.ts";
 import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
@@ -55,6 +53,8 @@ const SCRUB_BUSY_SHARE = 0.05;
 const SCRUB_FORCED_RATE_BYTES = 256 * MIB;
 /** The most database rows that are read at a time. */
 const SCRUB_ROWS = 32;
+/** For the scrub's rate, a step of the database's own check counts as this many bytes. */
+const SCRUB_CHECK_STEP_BYTES = MIB / 32;
 /** Bytes of chunk files read before the next pause, approximately. */
 const SCRUB_STEP_BYTES = 4 * MIB;
 /** Rows of the chunk index read at a time. Their files are read one by one. */
@@ -95,6 +95,8 @@ export class Scrub {
   #isDueAnyway = false;
   /** Where this pass first failed to read the database, and when that is tried again (monotonic). */
   #unread: { readonly afterRow: number; dueMs: number } | undefined;
+  /** The pass for which this process has begun a check of the database. */
+  #checkedPass = 0;
 
   constructor(parts: ScrubParts) {
     this.#parts = parts;
@@ -133,6 +135,14 @@ export class Scrub {
 
   get repaired(): number {
     return (this.#state?.repaired ?? 0) + this.#parts.copyFaults.repairedCount - this.#repairedBefore;
+  }
+
+  /** What is wrong with the database, and what this pass could not read. */
+  get databaseFindings(): readonly Finding[] {
+    const damage = this.#parts.store.damage().map(({ part, why }) => ({ name: part, why }));
+    const skipped = this.#state?.skipped;
+    const all = skipped === undefined || damage.length > 0 ? damage : [...damage, { name: "skipped rows", why: skipped }];
+    return all.map((one) => ({ what: "database", path: "", repaired: false, ...one }));
   }
 
   /** Raises an alarm if the pass did not end within the period, or clears it. */
@@ -256,15 +266,46 @@ export class Scrub {
       }
       if (clock.monotonicMs() - this.#savedMs > SCRUB_SAVE_MS) await this.#save();
       const nowMs = clock.monotonicMs();
-      const dueMs = beganMs + ((state.bytes - before) * 1000) / this.#bytesPerSec(state);
+      const readBytes = state.isChecked === false ? SCRUB_CHECK_STEP_BYTES : state.bytes - before;
+      const dueMs = beganMs + (readBytes * 1000) / this.#bytesPerSec(state);
       await this.#worker.pause(Math.max(1, dueMs - nowMs, this.#worker.restMs(nowMs - beganMs)));
     }
   }
 
+  async #checkDatabase(state: ScrubState): Promise<void> {
+    const { replica, store } = this.#parts;
+    const begins = this.#checkedPass !== state.pass;
+    this.#checkedPass = state.pass;
+    state.isChecked = !(await replica
+      .readBetweenCommits(() => store.checkStep?.(begins))
+      .catch((error) => this.#skip(state, error)));
+  }
+
+  /** Records that the pass is not complete. */
+  #skip(state: ScrubState, error: unknown): undefined {
+    this.#worker.recordOrThrow(error);
+    state.skipped ??= messageOf(error);
+  }
+
   /** Verifies the next batch of rows, chunks or shards. Returns true when the current phase has reached its end. */
-  #read(state: ScrubState): Promise<boolean> {
-    if (state.phase === "rows") return this.#rows(state);
-    return state.phase === "chunks" ? this.#chunks(state) : this.#shards(state);
+  async #read(state: ScrubState): Promise<boolean> {
+    if (state.isChecked !== true && this.#parts.store.checkStep !== undefined) {
+      await this.#checkDatabase(state);
+      return false;
+    }
+    try {
+      if (state.phase === "rows") return await this.#rows(state);
+      return await (state.phase === "chunks" ? this.#chunks(state) : this.#shards(state));
+    } catch (error) {
+      this.#skip(state, error);
+      if (state.phase === "rows") return false; // the position is past the row that has failed
+      // The names begin with random hexadecimal digits, so this skips at most 1/4096 of them.
+      const next = Number.parseInt(state.afterChunk.slice(0, 3).padEnd(3, "0"), 16) + 1;
+      const after = next.toString(16).padStart(3, "0");
+      if (!(next <= 0xfff && after > state.afterChunk)) return true;
+      state.afterChunk = after;
+      return false;
+    }
   }
 
   #bytesPerSec({ forced }: ScrubState): number {
@@ -300,12 +341,13 @@ export class Scrub {
     try {
       rows = store.rowsAfter(state.afterRow, state.throughRow, SCRUB_ROWS);
     } catch (error) {
-      this.#worker.recordOrThrow(error);
+      this.#skip(state, error);
       alarms.raise("unreadable", "", `the scrub cannot read the database: ${messageOf(error)}`);
       this.#unread ??= { afterRow: state.afterRow, dueMs: this.#parts.runtime.clock.monotonicMs() + SCRUB_REREAD_MS };
       state.afterRow = Math.max(0, state.afterRow) + SCRUB_ROWS; // skip the unreadable rows and go on with the next
       return state.afterRow >= state.throughRow;
     }
+    state.skipped ??= store.damage().find(({ hidesFiles }) => hidesFiles)?.why;
     const { maps } = this.#parts;
     // data of partitions that this node has left is dropped elsewhere (unowned-data-sweep.ts)
     const ours = (path: Path): boolean => maps.numberOf(path) !== undefined;

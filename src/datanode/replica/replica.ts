@@ -11,6 +11,7 @@ import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../
 import type { Path } from "../../core/base/ids.ts";
 import { Histogram } from "../../core/base/metrics/histogram.ts";
 import type { Erasure, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
+import { isKnownDamage } from "../../core/datanode-ports.ts";
 import { COMMIT_REQUESTS_MAX } from "../../core/limits.ts";
 import type { Runtime, Span, Tracer } from "../../core/ports.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
@@ -287,10 +288,10 @@ export class Replica {
       endAll(spans, "done");
     } catch (error) {
       endAll(spans, codeOf(error) ?? "BUG");
-      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) throw error;
       this.#committing = undefined;
       this.#refuseAll(batch, error);
-      this.#commitTrimsOnly(batch, writes);
+      if (this.full) this.#commitTrimsOnly(batch, writes);
       for (const run of this.#betweenCommits.splice(0)) run();
       return;
     } finally {
@@ -320,17 +321,21 @@ export class Replica {
   }
 
   /**
-   * The disk is full and nothing of the batch was written. Requests that write fail. A promise is still valid, and is answered
-   * with the committed value. A read is executed again.
+   * The disk is full or the database is damaged, and nothing of the batch was written. Requests that write fail. A promise is
+   * still valid, and is answered with the committed value if the disk is only full. A read is executed again.
    */
   #refuseAll(batch: CommitBatch, error: unknown): void {
-    this.full = true;
+    this.full = !isKnownDamage(error);
+    const refusal =
+      this.full || !(error instanceof QdfsError)
+        ? new QdfsError("STORAGE_FULL", `no room on this DataNode: ${messageOf(error)}`)
+        : error;
     this.#runtime.log.warn("commit refused", { reason: messageOf(error), operations: batch.operations });
     for (const { entry, answer } of batch.waiting) {
-      if (entry.kind === "prepare" && entry.request.ballot.counter < this.#counter.ceiling) {
+      if (this.full && entry.kind === "prepare" && entry.request.ballot.counter < this.#counter.ceiling) {
         entry.reply(answer.promised ? this.#executor.promised(entry.request.path, this.accepted(entry.request.path)) : answer);
       } else if (entry.kind === "read") this.#queue.push(entry);
-      else entry.reply(failureAnswer(new QdfsError("STORAGE_FULL", `no room on this DataNode: ${messageOf(error)}`)));
+      else entry.reply(failureAnswer(refusal));
     }
   }
 
@@ -339,7 +344,7 @@ export class Replica {
     this.#trimmer.again(trims);
     if (trims.length === 0 || batch.accepts.length === 0) return;
     this.write({}).catch((error: unknown) => {
-      if (codeOf(error) !== "STORAGE_FULL") this.#onFatal(error);
+      if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) this.#onFatal(error);
     });
   }
 

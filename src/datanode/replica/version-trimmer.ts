@@ -5,7 +5,7 @@
  */
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import type { NodeStore, Trim } from "../../core/datanode-ports.ts";
+import type { NodeStore, StoredRegister, Trim } from "../../core/datanode-ports.ts";
 import type { Log } from "../../core/ports.ts";
 import { operationsNamed, versionsNamed } from "../../core/wire/head-summary.ts";
 
@@ -51,13 +51,23 @@ export class VersionTrimmer {
   takeTrims(): Trim[] {
     const trims: Trim[] = [];
     for (const path of this.#trimmable) {
-      const stored = this.#store.register(path);
+      const stored = this.#readable(path);
       if (stored !== undefined && !stored.chosen) this.#wait(path); // the hint was about the previous value
       const keep = stored?.chosen ? this.#kept(path, stored.head) : undefined;
       if (stored !== undefined && keep !== undefined) trims.push({ path, ballot: stored.ballot, keep });
     }
     this.#trimmable.clear();
     return trims;
+  }
+
+  /** The file's accepted value. Undefined also if its record is damaged; then all of its bytes are kept. */
+  #readable(path: Path): StoredRegister | undefined {
+    try {
+      return this.#store.register(path);
+    } catch (error) {
+      if (!isOperatingFailure(error)) throw error;
+      return undefined;
+    }
   }
 
   /** Whether a head names the version that an operation made. False if the head cannot be read. */

@@ -72,7 +72,12 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a token sees the names of all buckets", "!covers(caller.grant, register)", "false", "token covers"],
   ]),
   ...disabledGuards("src/datanode/replica/replica.ts", "test/datanode/replica.test.ts", [
-    ["a failed flush is taken for a full disk", 'if (codeOf(error) !== "STORAGE_FULL") throw error;', "", "ends the DataNode"],
+    [
+      "a failed flush is taken for a full disk",
+      'if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) throw error;',
+      "",
+      "ends the DataNode",
+    ],
     ["an empty commit hides a full disk", "trims.length === 0 || batch.accepts.length === 0", "false", "on a full disk"],
   ]),
   ...disabledGuards("src/datanode/replica/witness.ts", "test/datanode/membership/witness.test.ts", [

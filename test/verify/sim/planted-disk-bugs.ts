@@ -92,6 +92,15 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ],
     ["a crash brings back a trimmed version of a dropped file", "index.deleteTrimmed();", ""],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/node-commit.ts", "test/adapters/storage/damaged-pages.test.ts", [
+    ["a commit deletes the row to which a wrong entry leads", "return row && this.#own(path, row);", "return row;"],
+  ]),
+  ...disabledGuards("src/adapters/storage/datanode/verified-rows.ts", "test/adapters/storage/damaged-pages.test.ts", [
+    ["a head that does not match its checksum is served", 'verdict === "head" ? DAMAGED_HEAD : head', "head"],
+  ]),
+  ...disabledGuards("src/adapters/storage/datanode/known-damage.ts", "test/adapters/storage/damaged-pages.test.ts", [
+    ["a miss in a damaged index counts as an absent file", 'newest === undefined && this.has("paths")', "false"],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/node-meta.ts", "test/adapters/storage/kept-rows.test.ts", [
     ["any commit deletes the record that the disk was refused", 'if (writes.refused === "")', "if (!writes.refused)"],
   ]),

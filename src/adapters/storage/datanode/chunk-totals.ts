@@ -23,10 +23,27 @@ export interface ChunkTotals {
   readonly shardBytes: number;
 }
 
-const UNCOUNTED: ChunkTotals = { countedThrough: "", chunkBytes: 0, shards: 0, shardBytes: 0 };
+export const UNCOUNTED: ChunkTotals = { countedThrough: "", chunkBytes: 0, shards: 0, shardBytes: 0 };
 
 export function isFullyCounted({ countedThrough }: ChunkTotals): boolean {
   return countedThrough === END;
+}
+
+/** What a commit has added to the totals for one chunk or shard. */
+export interface Growth extends Partial<Omit<ChunkTotals, "countedThrough">> {
+  readonly name: string;
+}
+
+/** Adds the growth of the chunks and shards that the count has reached. */
+export function withGrowth(totals: ChunkTotals, growth: readonly Growth[]): ChunkTotals {
+  let { countedThrough, chunkBytes, shards, shardBytes } = totals;
+  for (const one of growth) {
+    if (one.name > countedThrough) continue;
+    chunkBytes += one.chunkBytes ?? 0;
+    shards += one.shards ?? 0;
+    shardBytes += one.shardBytes ?? 0;
+  }
+  return { countedThrough, chunkBytes, shards, shardBytes };
 }
 
 function statements(database: Database) {

@@ -9,6 +9,7 @@ import type { Ballot } from "../../../core/wire/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
+import type { KnownDamage } from "./known-damage.ts";
 import type { ErasedRow, NodeStatements } from "./node-schema.ts";
 
 export class GarbageTables {
@@ -17,10 +18,10 @@ export class GarbageTables {
   /** Number of rows in `erased`, or slightly more. */
   #erased: number;
 
-  constructor(database: Database, sql: NodeStatements) {
+  constructor(database: Database, sql: NodeStatements, damage: KnownDamage) {
     this.#database = database;
     this.#sql = sql;
-    this.#erased = sql.erasedCount.row()?.[0] ?? 0;
+    this.#erased = damage.attempt("tables", () => sql.erasedCount.row()?.[0]) ?? 0;
   }
 
   /** Runs within a transaction, like the other writes here. */

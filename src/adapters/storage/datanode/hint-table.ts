@@ -5,13 +5,14 @@
  */
 import type { Hint, HintWrite } from "../../../core/datanode-ports.ts";
 import type { Database } from "../sqlite/sqlite.ts";
+import { typedQuery } from "./typed-rows.ts";
 
 const CREATE = "CREATE TABLE IF NOT EXISTS hints (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID";
 
 function statements(database: Database) {
   return {
-    get: database.prepare<[string]>("SELECT value FROM hints WHERE key = ?"),
-    after: database.prepare<Hint>("SELECT key, value FROM hints WHERE key > ? ORDER BY key LIMIT ?"),
+    get: typedQuery<[string]>(database, "SELECT value FROM hints WHERE key = ?", "t"),
+    after: typedQuery<Hint>(database, "SELECT key, value FROM hints WHERE key > ? ORDER BY key LIMIT ?", "tt", 1),
     put: database.prepare<[]>("INSERT OR REPLACE INTO hints VALUES (?, ?)"),
     drop: database.prepare<[]>("DELETE FROM hints WHERE key = ?"),
   };

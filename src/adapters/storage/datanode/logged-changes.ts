@@ -3,10 +3,12 @@ import { assert } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import type { ChangePage, StoredChange, StoredRegister } from "../../../core/datanode-ports.ts";
 import { takeChangePage, takePage } from "../../../core/store-page.ts";
-import { type Database, damaged } from "../sqlite/sqlite.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
-import type { NodeStatements, RegisterRow } from "./node-schema.ts";
+import type { KnownDamage } from "./known-damage.ts";
+import type { NodeTables } from "./node-commit.ts";
+import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
+import type { VerifiedRows } from "./verified-rows.ts";
 
 /** Recent accepts whose files a DataNode keeps in memory (up to twice as many) for readers that follow its log closely. */
 const RECENT_ACCEPTS = 32_768;
@@ -19,11 +21,13 @@ const STEP_ENTRIES = 64;
 interface Registers {
   /** The committed accepted value. */
   newest(path: Path): StoredRegister | undefined;
-  decoded(row: RegisterRow): StoredRegister;
+  /** The same, read from the disk. */
+  stored(path: Path, sequence: number): StoredRegister;
 }
 
 export class LoggedChanges {
-  readonly #database: Database;
+  readonly #damage: KnownDamage;
+  readonly #rows: VerifiedRows;
   readonly #sql: NodeStatements;
   readonly #index: PathIndex;
   readonly #garbage: GarbageTables;
@@ -31,15 +35,9 @@ export class LoggedChanges {
   readonly #recent: RecentPaths;
 
   /** `last` is the last sequence before this start. */
-  constructor(
-    database: Database,
-    sql: NodeStatements,
-    index: PathIndex,
-    garbage: GarbageTables,
-    last: number,
-    registers: Registers,
-  ) {
-    this.#database = database;
+  constructor({ damage, rows, sql, index, garbage }: NodeTables, last: number, registers: Registers) {
+    this.#damage = damage;
+    this.#rows = rows;
     this.#sql = sql;
     this.#index = index;
     this.#garbage = garbage;
@@ -60,7 +58,7 @@ export class LoggedChanges {
       return takeChangePage(this.#recentChanges(sequence, end), end, limit);
     }
     const examined = { through: sequence };
-    const changes = this.#database.reading(() => takePage(this.#storedChanges(examined, last), limit));
+    const changes = this.#damage.guard("records", () => takePage(this.#storedChanges(examined, last), limit));
     return takeChangePage(changes, examined.through, limit);
   }
 
@@ -69,31 +67,37 @@ export class LoggedChanges {
     for (let count = 0; count < EXAMINED_MAX && examined.through < last; count += STEP_ENTRIES) {
       const rows = this.#sql.changes.rows(examined.through, last, STEP_ENTRIES);
       const rowsThrough = rows[STEP_ENTRIES - 1]?.[0] ?? last;
-      const erased = this.#garbage.erasedAfter(examined.through, rowsThrough, STEP_ENTRIES);
+      const erased = this.#damage.guard("tables", () => this.#garbage.erasedAfter(examined.through, rowsThrough, STEP_ENTRIES));
       // Up to here, both lists are complete.
       const through = erased[STEP_ENTRIES - 1]?.sequence ?? rowsThrough;
       const accepts = rows.flatMap(([sequence, path]) => (sequence <= through ? [{ sequence, path }] : []));
       for (const entry of [...accepts, ...erased].sort((a, b) => a.sequence - b.sequence)) {
         const { sequence, path } = entry;
         const newest = this.#index.newest(path);
-        const row = newest === sequence ? this.#sql.register.row(sequence) : undefined;
-        if (row !== undefined) yield { path, ...this.#registers.decoded(row) };
-        else if (newest === sequence) throw damaged(this.#database.path, `accept ${sequence} of ${path} is missing`);
-        else if (newest === undefined) yield* erased.filter((erasure) => erasure === entry);
+        if (newest === sequence) yield { path, ...this.#registers.stored(path, sequence) };
+        else if ((newest ?? 0) > sequence) continue;
+        else if ("ballot" in entry) yield entry;
+        else this.#refuseUnindexed(path, sequence);
       }
       examined.through = through;
     }
+  }
+
+  /** A row above its file's accepted value shows that the row or the index is damaged. Skipping it would hide a change. */
+  #refuseUnindexed(path: Path, sequence: number): never {
+    const part = typeof this.#rows.at(sequence, "vote") === "object" ? "paths" : "records";
+    throw this.#damage.note(part, `no entry leads to record ${sequence} of ${path}`);
   }
 
   /** Readers that follow the log closely are served from memory. */
   *#recentChanges(after: number, last: number): Generator<StoredChange, undefined> {
     for (let at = after + 1; at <= last; at += 1) {
       const path = this.#recent.at(at);
-      const newest = this.#database.reading(() => this.#index.newest(path));
+      const newest = this.#index.newest(path);
       const register = newest === at ? this.#registers.newest(path) : undefined;
       if (register !== undefined)
         yield { path, sequence: at, ballot: register.ballot, head: register.head, chosen: register.chosen };
-      else if (newest === undefined) yield* this.#database.reading(() => this.#garbage.erasedAt(at));
+      else if (newest === undefined) yield* this.#damage.guard("tables", () => this.#garbage.erasedAt(at));
     }
   }
 }

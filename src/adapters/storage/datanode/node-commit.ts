@@ -11,14 +11,18 @@ import { rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
 import type { ChunkIndex } from "./chunk-index.ts";
-import type { ChunkCounter, ChunkTotals } from "./chunk-totals.ts";
+import { type ChunkCounter, type ChunkTotals, type Growth, withGrowth } from "./chunk-totals.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { HintTable } from "./hint-table.ts";
+import type { KnownDamage } from "./known-damage.ts";
 import type { NodeMeta } from "./node-meta.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
 import type { CachedRegister } from "./register-cache.ts";
+import type { SummedRow } from "./row-sums.ts";
 import type { StripeTables } from "./stripe-tables.ts";
+import type { SumTable } from "./sum-table.ts";
+import { summedRow, type VerifiedRows } from "./verified-rows.ts";
 
 export interface NodeTables {
   readonly sql: NodeStatements;
@@ -29,6 +33,9 @@ export interface NodeTables {
   readonly hints: HintTable;
   readonly counter: ChunkCounter;
   readonly meta: NodeMeta;
+  readonly rows: VerifiedRows;
+  readonly sums: SumTable;
+  readonly damage: KnownDamage;
 }
 
 export interface Totals extends ChunkTotals {
@@ -52,17 +59,16 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   readonly logged: Path[] = [];
   /** The sequences of accepted values that were removed. */
   readonly dropped: number[] = [];
+  /** The rows that were inserted or changed, and need checksums. */
+  readonly written: SummedRow[] = [];
+  readonly growth: Growth[] = [];
   readonly #tables: NodeTables;
   readonly #writes: NodeWrites;
   readonly #newest: (path: Path) => CachedRegister | undefined;
-  readonly #countedThrough: string;
-  #hasChangedTotals = false;
+  readonly #chunksBefore: ChunkTotals;
   #sequence: number;
   #oldest: number;
   #files: number;
-  #chunkBytes: number;
-  #shards: number;
-  #shardBytes: number;
 
   /** `newest`: the committed accepted value of a file. */
   constructor(tables: NodeTables, writes: NodeWrites, totals: Totals, newest: (path: Path) => CachedRegister | undefined) {
@@ -73,10 +79,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     this.#sequence = totals.sequence;
     this.#oldest = totals.oldest;
     this.#files = totals.files;
-    this.#countedThrough = totals.countedThrough;
-    this.#chunkBytes = totals.chunkBytes;
-    this.#shards = totals.shards;
-    this.#shardBytes = totals.shardBytes;
+    this.#chunksBefore = totals;
   }
 
   /** The counters after this commit. */
@@ -85,10 +88,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
       sequence: this.#sequence,
       oldest: this.#oldest,
       files: this.#files,
-      countedThrough: this.#countedThrough,
-      chunkBytes: this.#chunkBytes,
-      shards: this.#shards,
-      shardBytes: this.#shardBytes,
+      ...withGrowth(this.#chunksBefore, this.growth),
     };
   }
 
@@ -108,14 +108,11 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     for (const { shard, sizeBytes } of writes.shards ?? []) this.#setShard(shard, sizeBytes);
     for (const shard of writes.droppedShards ?? []) this.#setShard(shard, undefined);
     meta.write(writes);
-    if (this.#hasChangedTotals) counter.save(meta.incarnation, this.totals);
+    if (this.growth.length > 0) counter.save(meta.incarnation, this.totals);
   }
 
-  /** Adds a chunk's growth to the totals, unless the count of the index has yet to reach that chunk. */
-  #count(chunk: ChunkId, growthBytes: number): void {
-    if (growthBytes === 0 || chunk > this.#countedThrough) return;
-    this.#hasChangedTotals = true;
-    this.#chunkBytes += growthBytes;
+  #count(name: ChunkId, chunkBytes: number): void {
+    if (chunkBytes !== 0) this.growth.push({ name, chunkBytes });
   }
 
   /** Records a shard's size, or removes the shard if `sizeBytes` is undefined. */
@@ -124,10 +121,8 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     const before = stripes.shardBytes(shard);
     if (sizeBytes === undefined) stripes.dropShard(shard);
     else stripes.putShard({ shard, sizeBytes });
-    if (shard > this.#countedThrough) return;
-    this.#hasChangedTotals = true;
-    this.#shards += Number(sizeBytes !== undefined) - Number(before !== undefined);
-    this.#shardBytes += (sizeBytes ?? 0) - (before ?? 0);
+    const shards = Number(sizeBytes !== undefined) - Number(before !== undefined);
+    this.growth.push({ name: shard, shards, shardBytes: (sizeBytes ?? 0) - (before ?? 0) });
   }
 
   touch(path: Path): CachedRegister | undefined {
@@ -142,7 +137,22 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   }
 
   find(path: Path, operationId: string): VersionRow | undefined {
-    return this.#tables.index.rowOf(path, operationId);
+    const row = this.#tables.index.rowOf(path, operationId);
+    return row && this.#own(path, row);
+  }
+
+  /** A damaged entry of the index may lead to another file's row, which must not be deleted or changed. */
+  #own(path: Path, row: VersionRow): VersionRow {
+    if (this.#isOwn(path, row)) return row;
+    throw this.#tables.damage.refusal(`a record of ${path} is unreadable`);
+  }
+
+  #isOwn(path: Path, { sequence, operationId }: VersionRow): boolean {
+    const { damage, index, rows } = this.#tables;
+    if (index.isYoung(sequence)) return true;
+    const stored = rows.indexed(path, sequence, "vote");
+    if (stored && stored.operationId !== operationId) damage.note("paths", `an entry of ${path} names the wrong version`);
+    return stored?.operationId === operationId;
   }
 
   contentOf({ sequence }: VersionRow): Uint8Array | null {
@@ -159,6 +169,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     if (replaced !== undefined) index.remove(path, replaced);
     const sequence = ++this.#sequence;
     sql.insert.run(sequence, path, ballot.configuration, ballot.counter, ballot.node, operationId, head, content);
+    this.written.push(summedRow({ sequence, path, ballot, operationId, head }));
     index.add(path, { sequence, operationId });
     if (before === undefined) this.#files += 1;
     this.logged.push(path);
@@ -169,23 +180,32 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   prepend(path: Path, { operationId, head, content }: VersionBytes): void {
     const sequence = --this.#oldest;
     this.#tables.sql.insert.run(sequence, path, 0, 0, 0, operationId, head, content);
+    this.written.push([sequence, path, 0, 0, 0, operationId, head]);
     this.#tables.index.add(path, { sequence, operationId });
   }
 
   rewrite({ sequence }: VersionRow, { operationId, head, content }: VersionBytes): void {
-    this.#tables.sql.rewrite.run(operationId, head, content, sequence);
+    const { damage, rows, sql, sums } = this.#tables;
+    const row = rows.at(sequence, "vote");
+    // A new checksum would make a damaged vote look intact.
+    if (typeof row !== "object") throw damage.note("records", `record ${sequence} is unreadable`);
+    sums.forget(sequence);
+    sql.rewrite.run(operationId, head, content, sequence);
+    this.written.push(summedRow({ ...row, operationId, head }));
   }
 
   trim(path: Path, row: VersionRow): void {
-    this.#tables.index.trim(path, row);
+    if (this.#isOwn(path, row)) this.#tables.index.trim(path, row);
   }
 
   drop(path: Path): void {
-    const { index, sql } = this.#tables;
+    const { damage, index, sql } = this.#tables;
     const before = this.touch(path);
     if (before === undefined) return;
+    // A row that the index has lost would stay, and become the accepted value after the rebuild.
+    if (damage.has("paths")) throw damage.refusal(`the index of paths may not know all records of ${path}`);
     index.deleteTrimmed(); // after a crash, a trimmed row would be the accepted value
-    for (const row of index.rows(path)) index.remove(path, row);
+    for (const row of index.rows(path)) index.remove(path, this.#own(path, row));
     sql.putMeta.run("last", this.#sequence);
     this.#files -= 1;
     this.dropped.push(before.sequence);

@@ -11,6 +11,7 @@
  */
 import type { Path } from "../../../core/base/ids.ts";
 import type { Database, SqlValue } from "../sqlite/sqlite.ts";
+import { typedQuery } from "./typed-rows.ts";
 
 export const NODE_MIGRATIONS = [
   `
@@ -70,18 +71,7 @@ export const NODE_MIGRATIONS = [
   `,
 ];
 
-export type RegisterRow = readonly [
-  sequence: number,
-  configuration: number,
-  counter: number,
-  node: number,
-  operationId: string,
-  head: Buffer,
-];
-
 export type ErasedRow = readonly [sequence: number, path: string, configuration: number, counter: number, node: number];
-
-const REGISTER = "sequence, configuration, counter, node, random, head";
 
 export type NodeStatements = ReturnType<typeof nodeStatements>;
 
@@ -92,46 +82,53 @@ export type NodeStatements = ReturnType<typeof nodeStatements>;
  */
 export function nodeStatements(database: Database) {
   return {
-    register: database.prepare<RegisterRow>(`SELECT ${REGISTER} FROM accepted WHERE sequence = ?`),
-    current: database.prepare<[...RegisterRow, Buffer | null]>(`SELECT ${REGISTER}, content FROM accepted WHERE sequence = ?`),
-    content: database.prepare<[Buffer | null]>("SELECT content FROM accepted WHERE sequence = ?"),
+    /** Content of another type is damaged, and counts as missing. */
+    content: database.prepare<[Buffer]>("SELECT content FROM accepted WHERE sequence = ? AND typeof(content) = 'blob'"),
     /** SQLite knows the length without reading the bytes. */
     contentBytes: database.prepare<[number | null]>("SELECT length(content) FROM accepted WHERE sequence = ?"),
     insert: database.prepare<[]>("INSERT INTO accepted VALUES (?, ?, ?, ?, ?, ?, ?, ?)"),
     isBelow: database.prepare<[number]>("SELECT (configuration, counter, node) < (?, ?, ?) FROM accepted WHERE sequence = ?"),
-    changes: database.prepare<[number, Path]>(
+    changes: typedQuery<[number, Path]>(
+      database,
       "SELECT sequence, path FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+      "it",
+      1,
     ),
-    pathsAfter: database.prepare<[number, Path]>("SELECT sequence, path FROM accepted WHERE sequence > ? ORDER BY sequence"),
-    rowsAfter: database.prepare<[number, Path, string, Buffer, Buffer | null]>(
-      "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence",
-    ),
-    headsAfter: database.prepare<[number, Path, Buffer]>(
-      "SELECT sequence, path, head FROM accepted WHERE sequence > ? ORDER BY sequence",
-    ),
-    row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
+    rewriteHead: database.prepare<[]>("UPDATE accepted SET head = ? WHERE sequence = ?"),
     rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
     firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),
     rootPage: database.prepare<[number]>("SELECT rootpage FROM sqlite_schema WHERE name = ?"),
     lastSequence: database.prepare<[number | null]>("SELECT max(sequence) FROM accepted"),
-    chunksAfter: database.prepare<[string, string, number, string]>(
+    chunksAfter: typedQuery<[string, string, number, string]>(
+      database,
       "SELECT chunk, owner, size, checksum FROM chunks WHERE (chunk, owner) > (?, ?) ORDER BY chunk, owner LIMIT ?",
+      "ttit",
+      2,
     ),
-    rowsOfChunk: database.prepare<[string, number, string]>("SELECT owner, size, checksum FROM chunks WHERE chunk = ?"),
-    firstRowsOfChunk: database.prepare<[string, number, string]>(
+    rowsOfChunk: typedQuery<[string, number, string]>(
+      database,
+      "SELECT owner, size, checksum FROM chunks WHERE chunk = ?",
+      "tit",
+    ),
+    firstRowsOfChunk: typedQuery<[string, number, string]>(
+      database,
       "SELECT owner, size, checksum FROM chunks WHERE chunk = ? LIMIT ?",
+      "tit",
     ),
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
     chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM chunks WHERE chunk = ?"),
-    doomed: database.prepare<[string, string]>("SELECT chunk, owner FROM doomed"),
+    doomed: typedQuery<[string, string]>(database, "SELECT chunk, owner FROM doomed", "tt"),
     doom: database.prepare<[]>("INSERT OR REPLACE INTO doomed VALUES (?, ?)"),
     spare: database.prepare<[]>("DELETE FROM doomed WHERE chunk = ? AND owner = ?"),
     erase: database.prepare<[]>("INSERT INTO erased VALUES (?, ?, ?, ?, ?)"),
     erasedCount: database.prepare<[number]>("SELECT count(*) FROM erased"),
-    erasedAt: database.prepare<ErasedRow>("SELECT * FROM erased WHERE sequence = ?"),
-    erasedAfter: database.prepare<ErasedRow>(
+    erasedAt: typedQuery<ErasedRow>(database, "SELECT * FROM erased WHERE sequence = ?", "itiii"),
+    erasedAfter: typedQuery<ErasedRow>(
+      database,
       "SELECT * FROM erased WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+      "itiii",
+      1,
     ),
     forgetErased: database.prepare<[]>(
       "DELETE FROM erased WHERE sequence IN (SELECT sequence FROM erased ORDER BY sequence LIMIT ?)",

@@ -1,6 +1,6 @@
 /** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
 
-import { assert, codeOf, type QdfsError } from "../../../core/base/errors.ts";
+import { assert, codeOf } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { xxHash32 } from "../../../core/base/xxhash.ts";
@@ -20,6 +20,7 @@ import type {
   StoredRow,
   StripeRow,
 } from "../../../core/datanode-ports.ts";
+import { DAMAGED_HEAD, isKnownDamage } from "../../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Log } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
@@ -33,20 +34,25 @@ import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
 import { LOW_DISK } from "../sqlite/copy-guard.ts";
 import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
 import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
-import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
-import { storedBallot, storedCount } from "../stored-values.ts";
+import { Database, type DatabaseOptions, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
-import { ChunkCounter, isFullyCounted } from "./chunk-totals.ts";
+import { ChunkCounter, type ChunkTotals, isFullyCounted, UNCOUNTED, withGrowth } from "./chunk-totals.ts";
+import { DatabaseCare } from "./database-care.ts";
+import type { Steps } from "./database-check.ts";
 import { GarbageTables } from "./garbage-tables.ts";
 import { HintTable } from "./hint-table.ts";
+import { KnownDamage } from "./known-damage.ts";
 import { LoggedChanges } from "./logged-changes.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
-import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
+import { NODE_MIGRATIONS, type NodeStatements, nodeStatements } from "./node-schema.ts";
 import { PATH_INDEX_TRIGGERS, PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
+import { SumTable } from "./sum-table.ts";
+import { type VerifiedRow, VerifiedRows } from "./verified-rows.ts";
 
 /**
  * A write-ahead log is checkpointed after a commit, at a length between these two. That takes about 3 ms, and later commits wait
@@ -102,9 +108,16 @@ export class SqliteNodeStore implements NodeStore {
   readonly #meta: NodeMeta;
   /** The tables above, bundled for NodeCommit. */
   readonly #tables: NodeTables;
-  readonly #cache = new RegisterCache();
+  #cache = new RegisterCache();
   readonly #prefetcher: PagePrefetcher;
-  readonly #reported = new Map<DamagedPart, Damage>();
+  readonly #damage: KnownDamage;
+  readonly #sums: SumTable;
+  readonly #rows: VerifiedRows;
+  readonly #care: DatabaseCare;
+  /** Whether the disk had room at the last call of `shrink`. */
+  #hasRoom = true;
+  /** A second count of the chunk index, which replaces the totals when it is complete. */
+  #recounted: ChunkTotals | undefined;
   #totals: Totals;
   /** The count of the chunk index has advanced. The stored totals are still right for the part that they cover. */
   #hasUnsavedTotals = false;
@@ -118,6 +131,7 @@ export class SqliteNodeStore implements NodeStore {
   #committing: NodeCommit | undefined;
   /** The sequence at the last call of `maintain`. */
   #maintainedSequence = 0;
+  #isClosed = false;
 
   /**
    * Opens or creates the database of the disk `diskId`.
@@ -130,6 +144,7 @@ export class SqliteNodeStore implements NodeStore {
     try {
       const store = database.reading(() => new SqliteNodeStore(database, diskId, options));
       database.settleLog(); // before anyone relies on what is read
+      store.#care.rebuild();
       return store;
     } catch (error) {
       database.close();
@@ -152,10 +167,15 @@ export class SqliteNodeStore implements NodeStore {
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
     this.#meta = new NodeMeta(database, this.#sql, diskId);
-    const highest = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
+    this.#damage = new KnownDamage(database, this.#sql);
+    this.#sums = new SumTable(database, this.#sql, this.#damage);
+    this.#rows = new VerifiedRows(database, this.#sums, this.#damage);
+    const lastRow = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
+    const highest = Math.max(lastRow, this.#sums.last ?? 0);
     const sequence = Math.max(highest, storedCount(this.#sql.meta.row("last")?.[0] ?? 0, "last sequence", database.path));
-    this.#index = new PathIndex(database, sequence, youngMax);
-    this.#garbage = new GarbageTables(database, this.#sql);
+    if (sequence === 0) this.#sums.through = 0;
+    this.#index = new PathIndex(database, sequence, youngMax, this.#rows, this.#damage);
+    this.#garbage = new GarbageTables(database, this.#sql, this.#damage);
     this.#tables = {
       sql: this.#sql,
       chunks: this.#chunks,
@@ -165,29 +185,76 @@ export class SqliteNodeStore implements NodeStore {
       hints: new HintTable(database),
       counter: new ChunkCounter(database, this.#sql),
       meta: this.#meta,
+      rows: this.#rows,
+      sums: this.#sums,
+      damage: this.#damage,
     };
-    const oldest = Math.min(0, this.#sql.firstSequence.row()?.[0] ?? 0);
+    const oldest = Math.min(0, this.#damage.attempt("records", () => this.#sql.firstSequence.row()?.[0]) ?? 0);
     this.#totals = {
       sequence,
       oldest,
-      files: this.#index.filesAtFirst,
+      files: this.#index.countFiles(),
       ...this.#tables.counter.load(this.#meta.incarnation),
     };
+    this.#care = new DatabaseCare(
+      {
+        database,
+        tables: this.#tables,
+        sequence: () => this.sequence,
+        tryWrite: (write) => this.#tryWrite(write),
+        reindexed: () => {
+          this.#cache = new RegisterCache();
+          this.#totals = { ...this.#totals, files: this.#index.countFiles() };
+          log?.warn("the damaged index of paths was rebuilt", { path: database.path });
+        },
+        recount: () => this.#recount(),
+      },
+      nowMs,
+    );
     for (let step = 0; step < OPENING_STEPS; step += 1) this.#scanIndexes();
     const marks = this.#sql.meta.row("chosen")?.[0];
-    this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) =>
-      this.#sql.pathsAfter.rows(after).flatMap(([at, path]) => (this.#index.newest(path) === at ? [at] : [])),
-    );
-    this.#changes = new LoggedChanges(database, this.#sql, this.#index, this.#garbage, sequence, {
+    this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) => this.#acceptedAfter(after));
+    this.#changes = new LoggedChanges(this.#tables, sequence, {
       newest: (path) => this.#newest(path),
-      decoded: (row) => this.#decoded(row),
+      stored: (path, at) => this.#decoded(this.#rows.accepted(path, at, "head")),
     });
   }
 
+  /** The sequences of the rows that may be accepted values. An unreadable row may become readable again, so it counts. */
+  #acceptedAfter(after: number): readonly number[] {
+    const rows = this.#rows.scan(after, this.sequence, "vote").filter((row) => !this.#isReplaced(row));
+    const readable = [...rows.map(({ sequence }) => sequence)];
+    return [...readable, ...this.#damage.rows.keys().filter((sequence) => sequence > after)];
+  }
+
+  /** Whether the row's file certainly has a later one. */
+  #isReplaced({ path, sequence }: VerifiedRow): boolean {
+    return (this.#damage.attempt("paths", () => this.#index.newest(path)) ?? sequence) > sequence;
+  }
+
   #scanIndexes(): boolean {
-    if (isFullyCounted(this.#totals)) return this.#index.fillFilter();
-    this.#totals = { ...this.#totals, ...this.#tables.counter.countMore(this.#totals) };
+    const counted = isFullyCounted(this.#totals) ? undefined : this.#countMore(this.#totals);
+    if (counted === undefined) return this.#index.fillFilter() || this.#care.openingStep();
+    this.#totals = { ...this.#totals, ...counted };
     return true;
+  }
+
+  #countMore(totals: ChunkTotals): ChunkTotals | undefined {
+    return this.#damage.attempt("chunks", () => this.#tables.counter.countMore(totals));
+  }
+
+  *#recount(): Steps {
+    for (this.#recounted = UNCOUNTED; this.#recounted && !isFullyCounted(this.#recounted); yield)
+      this.#recounted = this.#countMore(this.#recounted);
+    this.#totals = { ...this.#totals, ...this.#recounted };
+    this.#recounted = undefined;
+    this.#hasUnsavedTotals = true;
+  }
+
+  checkStep(begins: boolean): boolean {
+    assert(this.#committing === undefined, "the database is only checked between commits");
+    if (begins) this.#care.beginCheck();
+    return this.#checkpointing !== undefined || this.#damage.guard("tables", () => this.#care.checkStep());
   }
 
   continueOpening(): boolean {
@@ -207,7 +274,7 @@ export class SqliteNodeStore implements NodeStore {
   *#walk(path: Path, knownSequence: number | undefined, withContent: boolean): Walk {
     const rootOf = (table: string): number => this.#sql.rootPage.row(table)?.[0] ?? 1;
     if (knownSequence === undefined && this.#index.needsTable(path)) yield* walkToKey(rootOf("paths"), path);
-    const sequence = knownSequence ?? this.#index.newest(path);
+    const sequence = knownSequence ?? this.#damage.attempt("paths", () => this.#index.newest(path));
     if (sequence !== undefined) yield* walkToRow(rootOf("accepted"), sequence, withContent);
   }
 
@@ -224,9 +291,11 @@ export class SqliteNodeStore implements NodeStore {
   #newest(path: Path): CachedRegister | undefined {
     if (this.#committing?.before.has(path)) return this.#committing.before.get(path);
     const known = this.#cache.get(path);
+    if (known === null) this.#damage.requireReliable(path, undefined);
     if (known !== undefined) return known ?? undefined;
     return this.#lookUp(() => {
-      const row = this.#newestRow(path);
+      const sequence = this.#index.newest(path);
+      const row = sequence === undefined ? undefined : this.#rows.accepted(path, sequence, "head");
       return this.#cache.keep(path, row === undefined ? null : this.#decoded(row)) ?? undefined;
     });
   }
@@ -234,6 +303,7 @@ export class SqliteNodeStore implements NodeStore {
   current(path: Path): (StoredRegister & { readonly content: Uint8Array | null }) | undefined {
     assert(!this.#committing?.before.has(path), "a file's bytes are not read while an accept of it is being flushed (P1)");
     const known = this.#cache.get(path);
+    if (known === null) this.#damage.requireReliable(path, undefined);
     if (known === null) return undefined;
     if (known !== undefined && hasContent(known)) return known;
     return this.#lookUp(() => {
@@ -242,10 +312,8 @@ export class SqliteNodeStore implements NodeStore {
         this.#cache.keep(path, null);
         return undefined;
       }
-      const row = this.#sql.current.row(sequence);
-      if (row === undefined) throw this.#noRow(path, sequence);
-      const [at, configuration, counter, node, operationId, head, content] = row;
-      const found = { ...this.#decoded([at, configuration, counter, node, operationId, head]), content };
+      const row = this.#rows.accepted(path, sequence, "content");
+      const found = { ...this.#decoded(row), content: row.content };
       this.#cache.keep(path, found);
       return found;
     });
@@ -254,7 +322,7 @@ export class SqliteNodeStore implements NodeStore {
   content(path: Path, operationId: string): Uint8Array | undefined {
     const known = this.#cache.get(path);
     if (known && known.operationId === operationId && known.content !== undefined) return known.content ?? undefined;
-    return this.#database.reading(() => {
+    return this.#damage.guard("records", () => {
       const row = this.#index.rowOf(path, operationId);
       return row && (this.#sql.content.row(row.sequence)?.[0] ?? undefined);
     });
@@ -303,9 +371,17 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   async #commit(writes: NodeWrites): Promise<void> {
+    const totals = this.#totals;
     if (this.#checkpointing !== undefined) await this.#checkpointing;
-    this.#foldStep(writes.accepts.length);
-    const commit = this.#database.withReserve(() => this.#write(writes));
+    this.#tryWrite(() => this.#index.foldBeforeCommit(this.#totals, writes.accepts.length));
+    if (this.#sums.isWorthSaving) this.#tryWrite(() => this.#sums.save());
+    if (!this.#damage.isEmpty) {
+      this.#care.beforeCommit(writes.accepts.length);
+      this.#tryWrite(() => this.#damage.save());
+    }
+    // A rebuild of the index may have corrected the totals.
+    if (this.#totals !== totals) this.#committing = this.#newCommit(writes);
+    const commit = this.#damage.guard("tables", () => this.#database.withReserve(() => this.#write(writes)));
     const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
     const isSmall = writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0;
     if (isSmall && this.flushMs < FLUSH_HERE_MS) this.#database.syncNow();
@@ -317,7 +393,12 @@ export class SqliteNodeStore implements NodeStore {
     for (const path of commit.logged) this.#changes.push(path);
     for (const { path } of writes.contents ?? []) this.#forgetContent(path);
     for (const [path, register] of commit.registers) this.#cache.keep(path, register);
+    const wasSummed = this.#sums.through >= this.sequence;
     this.#totals = commit.totals;
+    if (wasSummed) this.#sums.through = this.sequence;
+    for (const row of commit.written) this.#sums.add(row);
+    for (const { before } of commit.accepted) if (before !== undefined) this.#damage.clearRow(before);
+    this.#recounted &&= withGrowth(this.#recounted, commit.growth);
     this.#meta.keep(writes);
   }
 
@@ -343,31 +424,29 @@ export class SqliteNodeStore implements NodeStore {
     if (known) this.#cache.keep(path, { ...known, content: undefined });
   }
 
-  /** Moves recent rows to the path index. That can wait, so a full disk does not fail the commit that follows. */
-  #foldStep(accepts: number): void {
+  /** Runs a write that can wait, and returns false if a full disk or damage has prevented it. */
+  #tryWrite(write: () => void): boolean {
     try {
-      this.#index.foldBeforeCommit(this.#totals, accepts);
+      this.#damage.guard("tables", write);
+      return true;
     } catch (error) {
-      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) throw error;
+      return false;
     }
   }
 
   /** Frees the space of all trimmed rows, if the disk has room to log the deletion. */
   #deleteTrimmed(): void {
     if (!this.#index.hasTrimmed) return;
-    try {
-      this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX);
-    } catch (error) {
-      if (codeOf(error) !== "STORAGE_FULL") throw error;
-    }
+    this.#tryWrite(() => this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX));
   }
 
   damage(): readonly Damage[] {
-    return [...this.#reported.values()];
+    return this.#damage.list();
   }
 
   reportDamage(part: DamagedPart, why: string): void {
-    this.#reported.set(part, { part, why });
+    this.#damage.note(part, why);
   }
 
   unmarkedSequences(): readonly number[] {
@@ -405,17 +484,17 @@ export class SqliteNodeStore implements NodeStore {
 
   pathsAfter(after: string, limit: number): readonly Path[] {
     assert(this.#committing === undefined, "files are only scanned between commits");
-    return this.#database.reading(() => this.#index.pathsAfter(after, limit));
+    return this.#damage.guard("paths", () => this.#index.pathsAfter(after, limit));
   }
 
   held(path: Path): HeldFile | undefined {
     assert(this.#committing === undefined, "files are only scanned between commits");
-    return this.#database.reading(() => {
+    return this.#damage.guard("records", () => {
       const rows = this.#index.rows(path);
-      const newest = highestSequence(rows) ?? 0;
-      const row = newest <= 0 ? undefined : this.#sql.register.row(newest);
-      if (row === undefined) return undefined;
-      const { sequence, ballot, head, chosen } = this.#decoded(row);
+      const newest = highestSequence(rows);
+      this.#damage.requireReliable(path, newest);
+      if (newest === undefined || newest <= 0) return undefined;
+      const { sequence, ballot, head, chosen } = this.#decoded(this.#rows.accepted(path, newest, "head"));
       const here = rows.filter((each) => typeof this.#sql.contentBytes.row(each.sequence)?.[0] === "number");
       return { path, sequence, ballot, head, chosen, contents: here.map(({ operationId }) => operationId) };
     });
@@ -423,7 +502,7 @@ export class SqliteNodeStore implements NodeStore {
 
   chunksAfter(after: string, limit: number): readonly ChunkRow[] {
     assert(this.#committing === undefined, "chunks are only scanned between commits");
-    return this.#database.reading(() => this.#chunks.after(after, limit));
+    return this.#damage.guard("chunks", () => this.#chunks.after(after, limit));
   }
 
   get diskState(): DiskState {
@@ -447,61 +526,67 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   hint(key: string): string | undefined {
-    return this.#database.reading(() => this.#tables.hints.get(key));
+    return this.#damage.attempt("tables", () => this.#tables.hints.get(key));
   }
 
   hintsAfter(after: string, limit: number): readonly Hint[] {
-    return this.#database.reading(() => this.#tables.hints.after(after, limit));
+    return this.#damage.attempt("tables", () => this.#tables.hints.after(after, limit)) ?? [];
   }
 
   cursor(diskId: string): number {
-    return this.#meta.cursor(diskId);
+    return this.#damage.attempt("tables", () => this.#meta.cursor(diskId)) ?? 0;
   }
 
   rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
-    const rows = this.#database.reading(() => this.#chunks.rowsOf(chunk, limit));
+    const rows = this.#damage.guard("chunks", () => this.#chunks.rowsOf(chunk, limit));
     const coming = this.#committing?.newChunks;
     return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
   }
 
   stripeOf(chunk: ChunkId): StripeRow | undefined {
-    return this.#database.reading(() => this.#stripes.stripeOf(chunk));
+    return this.#damage.guard("chunks", () => this.#stripes.stripeOf(chunk));
   }
 
   stripesAfter(after: ChunkId, limit: number): readonly StripeRow[] {
-    return this.#database.reading(() => this.#stripes.stripesAfter(after, limit));
+    return this.#damage.guard("chunks", () => this.#stripes.stripesAfter(after, limit));
   }
 
   shardBytes(shard: ShardName): number | undefined {
-    return this.#database.reading(() => this.#stripes.shardBytes(shard));
+    return this.#damage.guard("chunks", () => this.#stripes.shardBytes(shard));
   }
 
   shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
-    return this.#database.reading(() => this.#stripes.shardsAfter(after, limit));
+    return this.#damage.guard("chunks", () => this.#stripes.shardsAfter(after, limit));
   }
 
   shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
     const { shards, shardBytes, countedThrough } = this.#totals;
     // A node without shards may be removed, so an unfinished count must not report none.
-    const uncounted = isFullyCounted(this.#totals) ? 0 : this.shardsAfter(countedThrough, 1).length;
+    const uncounted = isFullyCounted(this.#totals)
+      ? 0
+      : (this.#damage.attempt("chunks", () => this.shardsAfter(countedThrough, 1).length) ?? 1);
     return { shards: shards + uncounted, sizeBytes: shardBytes };
   }
 
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
-    const stored = this.#sql.rowsAfter.iterate(after, Math.min(through, this.#totals.sequence));
-    const left = stored.filter(([sequence]) => !this.#index.isTrimmed(sequence));
-    const rows = left.map(([sequence, path, operationId, head, content]) => {
-      const newest = this.#index.newest(path) === sequence;
-      const held = newest ? this.#index.rows(path).map((row) => row.operationId) : undefined;
+    const stored = this.#rows.scan(after, Math.min(through, this.#totals.sequence), "content");
+    const left = stored.filter(({ sequence }) => !this.#index.isTrimmed(sequence));
+    return takePage(left, limit).map(({ sequence, path, operationId, head, content }) => {
+      const held = this.#damage.attempt("paths", () =>
+        this.#index.newest(path) === sequence ? this.#index.rows(path).map((row) => row.operationId) : undefined,
+      );
       return { sequence, path, operationId, head, content, held };
     });
-    return this.#database.reading(() => takePage(rows, limit));
   }
 
   headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[] {
     assert(this.#committing === undefined, "files are only scanned between commits");
-    const rows = this.#sql.headsAfter.iterate(after).map(([sequence, path, head]) => ({ sequence, path, head }));
-    return this.#database.reading(() => takePage(rows, limit));
+    const rows = this.#rows
+      .scan(after, this.sequence, "head")
+      .filter((row) => row.head !== DAMAGED_HEAD || !this.#isReplaced(row));
+    const page = takePage(rows, limit);
+    for (const row of page) if (row.head === DAMAGED_HEAD) this.#rows.noteHead(row);
+    return page.map(({ sequence, path, head }) => ({ sequence, path, head }));
   }
 
   rowsOf(path: Path): readonly StoredRow[] {
@@ -511,11 +596,11 @@ export class SqliteNodeStore implements NodeStore {
       const newest = this.#index.newest(path);
       const held = rows.map(({ operationId }) => operationId);
       return rows.flatMap(({ sequence }): StoredRow[] => {
-        const row = this.#sql.row.row(sequence);
-        if (row === undefined) throw this.#noRow(path, sequence);
-        return [
-          { sequence, path, operationId: row[0], head: row[1], content: row[2], held: sequence === newest ? held : undefined },
-        ];
+        const isNewest = sequence === newest;
+        const row = isNewest ? this.#rows.accepted(path, sequence, "content") : this.#rows.indexed(path, sequence, "content");
+        if (row === undefined) return [];
+        const { operationId, head, content } = row;
+        return [{ sequence, path, operationId, head, content, held: isNewest ? held : undefined }];
       });
     });
   }
@@ -538,16 +623,17 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   shrink(freeBytes: number, isLow: boolean): boolean {
+    this.#hasRoom = freeBytes >= FREE_BYTES_MIN;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return true;
     if (isLow) this.#deleteTrimmed();
     const reusableBytes = this.reusableBytes();
     if (reusableBytes <= (isLow ? LOW_DISK_SLACK_BYTES : SLACK_BYTES)) return false;
     if (this.needsRewrite()) {
       const usedBytes = this.#database.usedBytes();
-      const isWorthIt = isLow && reusableBytes >= Math.max(usedBytes, VACUUM_GAIN_BYTES_MIN);
+      const isWorthIt = isLow && this.#damage.isEmpty && reusableBytes >= Math.max(usedBytes, VACUUM_GAIN_BYTES_MIN);
       if (!isWorthIt || usedBytes > Math.min(freeBytes / 2, VACUUM_USED_BYTES_MAX)) return false;
       this.#database.copyGuard.giveUp(LOW_DISK);
-      this.#database.vacuum();
+      this.#tryWrite(() => this.#database.vacuum());
       return false;
     }
     // If the disk would stay full, the last pages are of more use here, where small files can still be stored in them.
@@ -555,12 +641,7 @@ export class SqliteNodeStore implements NodeStore {
     if (isLow) this.#database.copyGuard.giveUp(LOW_DISK);
     if (this.#database.copyGuard.postpones()) return false;
     this.#database.expectCheckpoint();
-    try {
-      this.#database.withReserve(() => this.#database.shrinkStep());
-    } catch (error) {
-      if (codeOf(error) !== "STORAGE_FULL") throw error;
-      return false;
-    }
+    if (!this.#tryWrite(() => this.#database.withReserve(() => this.#database.shrinkStep()))) return false;
     this.#database.syncNow();
     this.#checkpointBytes = 1;
     this.#checkpointIfDue();
@@ -575,21 +656,28 @@ export class SqliteNodeStore implements NodeStore {
     const isIdle = this.sequence - this.#maintainedSequence <= IDLE_ACCEPTS_MAX;
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
-    if (this.#marks.unsaved) this.#saveMarks();
-    if (this.#hasUnsavedTotals) this.#saveTotals();
-    if (isIdle) this.#index.foldWhileIdle(this.#totals);
+    this.#tryWrite(() => this.#care.maintain(this.#hasRoom));
+    this.#tryWrite(() => this.#sums.save());
+    this.#tryWrite(() => this.#damage.save());
+    this.#damage.attempt("tables", () => {
+      if (this.#marks.unsaved) this.#saveMarks();
+      if (this.#hasUnsavedTotals) this.#saveTotals();
+      if (isIdle) this.#index.foldWhileIdle(this.#totals);
+    });
     if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();
   }
 
   close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#prefetcher.stop();
     try {
       this.#deleteTrimmed();
-      if (this.#marks.unsaved) this.#saveMarks();
-    } catch (error) {
-      if (codeOf(error) !== "STORAGE_FULL") throw error; // losing the marks only costs time
+      if (this.#marks.unsaved) this.#tryWrite(() => this.#saveMarks()); // losing the marks only costs time
+      this.#tryWrite(() => this.#sums.save());
+      this.#tryWrite(() => this.#damage.save());
     } finally {
       this.#database.close();
     }
@@ -605,20 +693,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#marks.saved();
   }
 
-  #newestRow(path: Path): RegisterRow | undefined {
-    const sequence = this.#index.newest(path);
-    if (sequence === undefined) return undefined;
-    const row = this.#sql.register.row(sequence);
-    if (row === undefined) throw this.#noRow(path, sequence);
-    return row;
-  }
-
-  #noRow(path: Path, sequence: number): QdfsError {
-    return damaged(this.#database.path, `accept ${sequence} of ${path} is missing`);
-  }
-
-  #decoded([sequence, configuration, counter, node, operationId, head]: RegisterRow): CachedRegister {
-    const ballot = storedBallot(configuration, counter, node, this.#database.path);
+  #decoded({ sequence, ballot, operationId, head }: VerifiedRow): CachedRegister {
     return { sequence, ballot, head, chosen: this.#marks.has(sequence), operationId, content: undefined };
   }
 }

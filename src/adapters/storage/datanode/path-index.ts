@@ -21,7 +21,11 @@ import { highestSequence, type VersionRow } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
+import type { KnownDamage } from "./known-damage.ts";
 import { PathFilter } from "./path-filter.ts";
+import { setTableAside } from "./set-aside-tables.ts";
+import { typedQuery } from "./typed-rows.ts";
+import type { VerifiedRow, VerifiedRows } from "./verified-rows.ts";
 
 /** The key in the `meta` table that stores the sequence up to which rows are in the `paths` table. */
 const INDEXED = "indexed";
@@ -66,6 +70,17 @@ export const PATH_INDEX_TRIGGERS = `
     UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
   END;`;
 
+/** A rebuild reads the rows in order. These triggers pass on what changes behind it. They end with the process. */
+const BEGIN_REBUILD = `
+  CREATE TABLE rebuilt_paths (path TEXT NOT NULL, sequence INTEGER NOT NULL, random TEXT NOT NULL, PRIMARY KEY (path, sequence)) STRICT, WITHOUT ROWID;
+  CREATE TEMP TRIGGER rebuild_deleted AFTER DELETE ON main.accepted BEGIN
+    DELETE FROM rebuilt_paths WHERE (path, sequence) = (old.path, old.sequence);
+  END;
+  CREATE TEMP TRIGGER rebuild_prepended AFTER INSERT ON main.accepted WHEN new.sequence < 0 BEGIN
+    INSERT OR REPLACE INTO rebuilt_paths VALUES (new.path, new.sequence, new.random);
+  END;`;
+const END_REBUILD = "DROP TRIGGER IF EXISTS rebuild_deleted; DROP TRIGGER IF EXISTS rebuild_prepended;";
+
 interface StoreSize {
   /** The highest sequence in use. */
   readonly sequence: number;
@@ -81,12 +96,13 @@ interface Fold extends StoreSize {
 
 function statements(database: Database) {
   return {
-    rows: database.prepare<[number, string]>("SELECT sequence, random FROM paths WHERE path = ?"),
-    rowsOf: database.prepare<[number]>("SELECT sequence FROM paths WHERE path = ? AND random = ?"),
+    rows: typedQuery<[number, string]>(database, "SELECT sequence, random FROM paths WHERE path = ?", "it"),
+    rowsOf: typedQuery<[number]>(database, "SELECT sequence FROM paths WHERE path = ? AND random = ?", "i"),
     insert: database.prepare<[]>("INSERT OR REPLACE INTO paths VALUES (?, ?, ?)"),
     drop: database.prepare<[]>("DELETE FROM accepted WHERE sequence = ?"),
-    pathsAfter: database.prepare<[Path]>("SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?"),
-    acceptedAfter: database.prepare<[number, Path, string]>("SELECT sequence, path, random FROM accepted WHERE sequence > ?"),
+    pathsAfter: typedQuery<[Path]>(database, "SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?", "t", 1),
+    entry: typedQuery<[string]>(database, "SELECT random FROM paths WHERE path = ? AND sequence = ?", "t"),
+    before: typedQuery(database, "SELECT * FROM paths WHERE path < +? ORDER BY path DESC LIMIT 1", "tit"),
     meta: database.prepare<[number]>("SELECT value FROM meta WHERE name = ?"),
     putIndexed: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
   };
@@ -95,6 +111,7 @@ function statements(database: Database) {
 export class PathIndex {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof statements>;
+  readonly #damage: KnownDamage;
   readonly #youngMax: number;
   /** The rows above `#through`, by file. */
   #young = new JournaledMap<Path, readonly VersionRow[]>();
@@ -104,8 +121,8 @@ export class PathIndex {
   readonly #inTable = new PathFilter();
   /** The last path that has been read into the filter. Undefined when the filter is complete; until then it is not used. */
   #filledThrough: Path | undefined = "";
-  /** Number of files when the index was opened. */
-  readonly filesAtFirst: number;
+  /** Rises whenever the table may have changed. */
+  changeCount = 0;
   /** The sequences of rows that were trimmed but are still on disk. */
   readonly #trimmed = new JournaledMap<number, true>();
   /** Rows up to this sequence are in the table, unless they are no longer needed. */
@@ -116,27 +133,45 @@ export class PathIndex {
    * `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
    * @throws QdfsError DATA_DIR_UNUSABLE
    */
-  constructor(database: Database, last: number, youngMax: number) {
+  constructor(database: Database, last: number, youngMax: number, stored: VerifiedRows, damage: KnownDamage) {
+    this.#damage = damage;
     this.#database = database;
     this.#youngMax = youngMax;
     this.#sql = statements(database);
     this.#through = Math.min(last, storedCount(this.#sql.meta.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
-    for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
-      this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
-    const files = storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", database.path);
-    this.#inTable.expect(files);
+    for (const [path, rows] of Map.groupBy(stored.young(this.#through, last), (row) => row.path))
+      this.#changeYoung(path, () => rows.map(({ sequence, operationId }) => ({ sequence, operationId })));
+    this.#inTable.expect(this.filesInTable);
     this.fillFilter();
-    const isNew = (path: Path): boolean => !this.#mayBeInTable(path) || this.#sql.rows.row(path) === undefined;
-    this.filesAtFirst = files + [...this.#young.now.keys()].sort().filter(isNew).length;
+  }
+
+  /** The stored count of the files in the table. */
+  get filesInTable(): number {
+    return storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", this.#database.path);
+  }
+
+  /** Looks up each young file in the table. */
+  countFiles(): number {
+    const isNew = (path: Path): boolean =>
+      !this.#mayBeInTable(path) || this.#damage.attempt("paths", () => this.#sql.rows.row(path)) === undefined;
+    return this.filesInTable + [...this.#young.now.keys()].sort().filter(isNew).length;
   }
 
   /** Adds the next paths of the table to the filter, and returns whether more may be left. */
   fillFilter(): boolean {
-    if (this.#filledThrough === undefined) return false;
-    const rows = this.#inTable.isFull ? [] : this.#sql.pathsAfter.rows(this.#filledThrough, FILTER_STEP_PATHS);
+    const after = this.#filledThrough;
+    if (after === undefined) return false;
+    const rows = this.#inTable.isFull ? [] : this.#damage.attempt("paths", () => this.#tablePaths(after, FILTER_STEP_PATHS));
+    if (rows === undefined) return false;
     for (const [path] of rows) this.#inTable.add(path);
     this.#filledThrough = rows[FILTER_STEP_PATHS - 1]?.[0];
     return this.#filledThrough !== undefined;
+  }
+
+  #tablePaths(after: string, limit: number): readonly [Path][] {
+    const rows = this.#sql.pathsAfter.rows(after, limit);
+    this.#sql.before.row(after); // a search that a malformed entry has misled ends next to that entry
+    return rows;
   }
 
   #mayBeInTable(path: Path): boolean {
@@ -154,15 +189,28 @@ export class PathIndex {
   rowOf(path: Path, operationId: string): VersionRow | undefined {
     const young = this.#young.now.get(path)?.find((row) => row.operationId === operationId);
     if (young !== undefined || !this.#mayBeInTable(path)) return young;
-    const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => this.#isVisible(sequence));
+    const old = this.#damage
+      .guard("paths", () => this.#sql.rowsOf.rows(path, operationId))
+      .find(([sequence]) => this.#isVisible(sequence));
     return old && { sequence: old[0], operationId };
   }
 
-  /** The sequence of a file's accepted value. */
+  /** The sequence of a file's accepted value. @throws QdfsError DATA_DIR_UNUSABLE if damage may hide it */
   newest(path: Path): number | undefined {
-    const young = this.#young.now.get(path);
-    if (young !== undefined) return highestSequence(young);
-    return highestSequence(this.#tableRows(path));
+    const newest = highestSequence(this.#young.now.get(path) ?? this.#tableRows(path));
+    this.#damage.requireReliable(path, newest);
+    return newest;
+  }
+
+  /** Returns whether the index leads to a stored row, and records the damage if it does not. */
+  verify({ path, sequence, operationId }: VerifiedRow): boolean {
+    if (this.isTrimmed(sequence)) return true;
+    const found =
+      sequence > this.#through
+        ? this.#young.now.get(path)?.find((row) => row.sequence === sequence)?.operationId
+        : this.#mayBeInTable(path) && this.#damage.attempt("paths", () => this.#sql.entry.row(path, sequence)?.[0]);
+    if (found !== operationId) this.#damage.note("paths", `no entry leads to a record of ${path}`);
+    return found === operationId;
   }
 
   /** Whether `newest` has to read the table. */
@@ -172,7 +220,8 @@ export class PathIndex {
 
   /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
   pathsAfter(after: string, limit: number): readonly Path[] {
-    const old = this.#sql.pathsAfter.rows(after, limit).map(([path]) => path);
+    if (this.#damage.has("paths")) throw this.#damage.refusal("the index of paths cannot list all files");
+    const old = this.#tablePaths(after, limit).map(([path]) => path);
     const to = old.length < limit ? undefined : old.at(-1);
     const young: Path[] = [];
     const shared = to === undefined ? "" : sharedPrefix(after, to); // all paths in between share it, and it is quick to check
@@ -213,6 +262,7 @@ export class PathIndex {
 
   /** Deletes the row from `accepted`, and forgets it. */
   remove(path: Path, { sequence }: VersionRow): void {
+    this.changeCount += 1;
     this.#sql.drop.run(sequence);
     this.#forgetYoung(path, sequence);
   }
@@ -221,6 +271,11 @@ export class PathIndex {
   trim(path: Path, { sequence }: VersionRow): void {
     this.#forgetYoung(path, sequence);
     this.#trimmed.set(sequence, true);
+  }
+
+  /** Whether the entry of this row is in memory. */
+  isYoung(sequence: number): boolean {
+    return sequence > this.#through;
   }
 
   isTrimmed(sequence: number): boolean {
@@ -233,6 +288,7 @@ export class PathIndex {
 
   /** Deletes the oldest trimmed rows if there are too many. Keeping fewer would leave more pages partly in use. */
   deleteOldest(): void {
+    if (this.#damage.has("tables")) return; // one row that cannot be deleted would fail every commit
     if (this.#trimmed.now.size > this.#youngMax) this.deleteTrimmed(Math.ceil(this.#youngMax / TRIMMED_PORTIONS));
   }
 
@@ -253,6 +309,7 @@ export class PathIndex {
   }
 
   #foldStep({ sequence, files }: StoreSize, youngRowsMin: number, stepFiles: number): void {
+    if (this.#damage.has("paths")) return;
     if (this.#fold === undefined && this.#youngRows < youngRowsMin) return;
     this.#fold ??= { sequence, files, paths: [...this.#young.now.keys()].sort(), copiedCount: 0 };
     const fold = this.#fold;
@@ -277,6 +334,45 @@ export class PathIndex {
       for (const sequence of trimmed) this.#deleteTrimmedRow(sequence);
       this.#sql.putIndexed.run(INDEXED, last);
     }, this.#database.pageBytes);
+    this.#forgetYoungThrough(last);
+  }
+
+  /** Creates an empty table beside the damaged one, which stays in use until `finishRebuild`. */
+  beginRebuild(): void {
+    this.abandonRebuild();
+    this.transaction(() => this.#database.exec(BEGIN_REBUILD), 3 * this.#database.pageBytes);
+  }
+
+  abandonRebuild(): void {
+    this.transaction(() => this.#database.exec(`${END_REBUILD} DROP TABLE IF EXISTS rebuilt_paths`), this.#database.pageBytes);
+  }
+
+  addToRebuild(rows: readonly VerifiedRow[]): void {
+    const insert = this.#database.prepare<[]>("INSERT OR REPLACE INTO rebuilt_paths VALUES (?, ?, ?)");
+    this.transaction(() => {
+      for (const { path, sequence, operationId } of rows) {
+        this.#inTable.add(path);
+        insert.run(path, sequence, operationId);
+      }
+    }, rows.length * this.#database.pageBytes);
+  }
+
+  /** Puts the new table into use. It must have all rows, and `last` must be the highest sequence in use. */
+  finishRebuild(last: number): void {
+    const database = this.#database;
+    this.transaction(() => {
+      database.exec(`${END_REBUILD} DROP TRIGGER unindex; DROP TRIGGER count_file; DROP TRIGGER uncount_file`);
+      setTableAside(database, "paths");
+      database.exec(`ALTER TABLE rebuilt_paths RENAME TO paths; DELETE FROM meta WHERE name = '${INDEXED_FILES}'`);
+      database.exec(PATH_INDEX_TRIGGERS);
+      this.#sql.putIndexed.run(INDEXED, last);
+    }, 3 * database.pageBytes);
+    this.changeCount += 1;
+    this.#filledThrough = undefined;
+    this.#forgetYoungThrough(last);
+  }
+
+  #forgetYoungThrough(last: number): void {
     const young = this.#young.now;
     const isLater = ({ sequence }: VersionRow): boolean => sequence > last;
     this.#young = new JournaledMap();
@@ -289,7 +385,9 @@ export class PathIndex {
 
   #tableRows(path: Path): VersionRow[] {
     if (!this.#mayBeInTable(path)) return [];
-    const rows = this.#sql.rows.rows(path).filter(([sequence]) => this.#isVisible(sequence));
+    const entries = this.#damage.guard("paths", () => this.#sql.rows.rows(path));
+    if (entries.length === 0) this.#damage.guard("paths", () => this.#sql.before.row(path)); // as in #tablePaths
+    const rows = entries.filter(([sequence]) => this.#isVisible(sequence));
     return rows.map(([sequence, operationId]) => ({ sequence, operationId }));
   }
 
@@ -300,10 +398,12 @@ export class PathIndex {
 
   #insert(path: Path, { sequence, operationId }: VersionRow): void {
     this.#inTable.add(path);
+    this.changeCount += 1;
     this.#sql.insert.run(path, sequence, operationId);
   }
 
   #deleteTrimmedRow(sequence: number): void {
+    this.changeCount += 1;
     this.#sql.drop.run(sequence);
     this.#trimmed.set(sequence, undefined);
   }

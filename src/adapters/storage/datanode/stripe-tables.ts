@@ -8,6 +8,7 @@ import type { ShardRow, StripeRow } from "../../../core/datanode-ports.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
 import { isValidStripe, type ShardName } from "../../../core/wire/stripe.ts";
 import type { Database } from "../sqlite/sqlite.ts";
+import { typedQuery } from "./typed-rows.ts";
 
 export const STRIPE_TABLES = `
   CREATE TABLE IF NOT EXISTS stripes (
@@ -25,13 +26,13 @@ type Stored = readonly [chunk: ChunkId, copy: number, recorded: number, stripe: 
 
 function statements(database: Database) {
   return {
-    stripe: database.prepare<Stored>("SELECT * FROM stripes WHERE chunk = ?"),
-    stripesAfter: database.prepare<Stored>("SELECT * FROM stripes WHERE chunk > ? ORDER BY chunk LIMIT ?"),
+    stripe: typedQuery<Stored>(database, "SELECT * FROM stripes WHERE chunk = ?", "tiib"),
+    stripesAfter: typedQuery<Stored>(database, "SELECT * FROM stripes WHERE chunk > ? ORDER BY chunk LIMIT ?", "tiib", 1),
     hasCopy: database.prepare<[number]>("SELECT copy FROM stripes WHERE chunk = ?"),
     putStripe: database.prepare<[]>("INSERT OR REPLACE INTO stripes VALUES (?, ?, ?, ?)"),
     dropStripe: database.prepare<[]>("DELETE FROM stripes WHERE chunk = ?"),
-    shard: database.prepare<[number]>("SELECT size FROM shards WHERE shard = ?"),
-    shardsAfter: database.prepare<[string, number]>("SELECT * FROM shards WHERE shard > ? ORDER BY shard LIMIT ?"),
+    shard: typedQuery<[number]>(database, "SELECT size FROM shards WHERE shard = ?", "i"),
+    shardsAfter: typedQuery<[string, number]>(database, "SELECT * FROM shards WHERE shard > ? ORDER BY shard LIMIT ?", "ti", 1),
     putShard: database.prepare<[]>("INSERT OR REPLACE INTO shards VALUES (?, ?)"),
     dropShard: database.prepare<[]>("DELETE FROM shards WHERE shard = ?"),
   };

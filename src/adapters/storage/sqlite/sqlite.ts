@@ -434,6 +434,11 @@ export class Database {
     return pageFileOf(this.#openFile());
   }
 
+  /** Runs statements without parameters. Must run within a transaction. */
+  exec(sql: string): void {
+    this.#driver.exec(sql);
+  }
+
   /** Runs a read and translates the driver's errors. */
   reading<T>(read: () => T): T {
     try {
