@@ -1,9 +1,12 @@
 /**
- * Gives the only SuperNode of `qdfs up` a new map.db after the owner has set a damaged one aside (lost-map-advice.ts). The new one
+ * Gives the only SuperNode of `qdfs up` a new map.db after a damaged one was set aside (lost-map-advice.ts). The new one
  * holds a DataNode's map as a backup, so the SuperNode then recovers the newest map from all DataNodes (P17). It keeps its keys.
  */
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { NO_VOTE } from "../../core/cluster/map/votes.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import { isInUse, keyOf } from "./data-dir.ts";
 import { FINGERPRINT_FILE } from "./files/fingerprint.ts";
 import { readIdentity } from "./files/identity.ts";
@@ -13,9 +16,6 @@ import { storedMap } from "./stored-values.ts";
 import { GIVEN_UP_MAP } from "./supernode/lost-map-advice.ts";
 import { MAP_COPY } from "./supernode/map-copy.ts";
 import { writeMapDatabase } from "./supernode/map-repair.ts";
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
-import { NO_VOTE } from "../../core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
 
 /** `directory` is that of the SuperNode. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, WRONG_KEY, STORAGE_FULL */
 export function replaceLostMap(directory: string, dataNodes: readonly string[], keyFiles: KeyFiles | undefined): void {

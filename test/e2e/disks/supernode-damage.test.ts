@@ -14,7 +14,13 @@ const temporary = temporaryDirs();
 async function storeOn(disks: number) {
   const home = temporary();
   for (let disk = 1; disk <= disks; disk++) mkdirSync(join(home, `d${disk}`));
-  const flags = ["--port", String(await freePort([1, 2, 80, 81, 82, 100, 101, 102, 103, 181, 182, 183])), "--bucket", "data", "--secure"];
+  const flags = [
+    "--port",
+    String(await freePort([1, 2, 80, 81, 82, 100, 101, 102, 103, 181, 182, 183])),
+    "--bucket",
+    "data",
+    "--secure",
+  ];
   const list = join(home, disks === 1 ? "d1" : `d{1...${disks}}`);
   const env: Record<string, string> = { HOME: home, ...(disks > 1 && { QDFS_SERVER_DIR: join(home, "d1") }) };
   const qdfs = (...args: string[]) => Bun.$`${builtBinary()} ${args}`.env(env).quiet();

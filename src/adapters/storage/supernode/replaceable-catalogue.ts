@@ -1,4 +1,4 @@
-/** The catalogue of a running SuperNode. It is checked regularly. Once damage is found, it answers nothing until `clear` replaces it. */
+/** The catalogue of a running SuperNode, with regular checks. After damage, it answers nothing until `clear` replaces it. */
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import type { Clock } from "../../../core/ports.ts";
