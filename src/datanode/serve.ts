@@ -2,6 +2,7 @@
 
 import { ownHostId } from "../adapters/runtime/host-id.ts";
 import { endProcess } from "../adapters/runtime/runtime.ts";
+import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
 import { type DataDir, openDataDir, requireIdentity } from "../adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../adapters/storage/datanode/node-store.ts";
@@ -9,7 +10,9 @@ import { openAuditLog } from "../adapters/storage/files/audit-files.ts";
 import { diskSpace } from "../adapters/storage/files/disk-space.ts";
 import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
+import { volumeOf } from "../adapters/storage/files/volume.ts";
 import { withDamageAdvice } from "../adapters/storage/salvage-advice.ts";
+import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
 import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
@@ -43,9 +46,6 @@ import { beginIncarnation } from "./replica/witness.ts";
 import { obtainServerKeys, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
 import { newestFileMs } from "./unconfirmed-restore.ts";
-import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
-import { volumeOf } from "../adapters/storage/files/volume.ts";
-import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 
 /** Hexadecimal digits in the id of an incarnation. */
 const INCARNATION_DIGITS = 16;

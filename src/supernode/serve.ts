@@ -2,13 +2,16 @@
 
 import { endProcess } from "../adapters/runtime/runtime.ts";
 import { sealedBackups } from "../adapters/storage/backup-file.ts";
+import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
 import { type DataDir, openDataDir, requireIdentity } from "../adapters/storage/data-dir.ts";
 import { openAuditLog } from "../adapters/storage/files/audit-files.ts";
 import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { lastSeenFile } from "../adapters/storage/files/last-seen-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
 import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../adapters/storage/files/server-keys.ts";
+import { volumeOf } from "../adapters/storage/files/volume.ts";
 import { deleteDatabase, deleteIfDamaged } from "../adapters/storage/sqlite/replaceable.ts";
+import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 import { SqliteEventStore } from "../adapters/storage/supernode/event-store.ts";
 import { adviseOnLostMap } from "../adapters/storage/supernode/lost-map-advice.ts";
 import { withMapAdvice } from "../adapters/storage/supernode/map-repair.ts";
@@ -60,9 +63,6 @@ import {
 } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
 import { NewAddresses } from "./voting/new-addresses.ts";
-import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
-import { volumeOf } from "../adapters/storage/files/volume.ts";
-import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 
 export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */
@@ -178,8 +178,8 @@ async function openDirectory(options: SuperNodeOptions, undo: Undo): Promise<Ope
   if (options.existing) requireIdentity(options.dataDir);
   const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
   undo.push(() => dataDir.close());
-    const ofLocks = localLocksWarning(volumeOf(dataDir.path));
-    if (ofLocks !== undefined) runtime.log.warn(ofLocks);
+  const ofLocks = localLocksWarning(volumeOf(dataDir.path));
+  if (ofLocks !== undefined) runtime.log.warn(ofLocks);
   const { maps, stored } = openMaps(runtime, dataDir, undo);
   const { diskId } = dataDir.identity;
   await awaitNetwork(runtime, ownHosts, options, stored);

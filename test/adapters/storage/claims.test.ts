@@ -51,7 +51,12 @@ describe("the protocol", () => {
     share.start("a");
     const { writes } = share;
     expect([defend(share, "a"), share.writes]).toEqual(["a", writes]);
-    expect(share.start("b", share.pausedAt(5, () => defend(share, "a")))).toBe("refused");
+    expect(
+      share.start(
+        "b",
+        share.pausedAt(5, () => defend(share, "a")),
+      ),
+    ).toBe("refused");
     expect(defend(share, "a")).toBe("a");
   });
 
@@ -89,20 +94,23 @@ describe("a process", () => {
     expect(acquire(file, { name: "other", hasEnded: () => false, sleep: Bun.sleepSync }).kind).toBe("refused");
   });
 
-  test.each(["insert", "flush", "checkpoint", "close", "exit"])("that has lost its claim changes nothing at its next %s", async (command) => {
-    using directory = scratch();
-    const files = () => ["node.db", "node.db-wal"].map((name) => Bun.hash(readFileSync(join(directory.path, name))));
-    await using owner = guardedProcess(directory.path, "claim");
-    expect(await owner.ask("put")).toBe("ok");
-    const before = files();
-    using file = new ClaimFile({ directory: directory.path, isDirect: false });
-    file.write("owner", "other");
-    if (["insert", "flush"].includes(command)) await Bun.sleep(CLAIM_VALID_MS);
-    const answer = await owner.ask(command);
-    if (command !== "exit") expect(answer).toContain("has lost its claim");
-    await owner.ended;
-    expect(files()).toEqual(before);
-  });
+  test.each(["insert", "flush", "checkpoint", "close", "exit"])(
+    "that has lost its claim changes nothing at its next %s",
+    async (command) => {
+      using directory = scratch();
+      const files = () => ["node.db", "node.db-wal"].map((name) => Bun.hash(readFileSync(join(directory.path, name))));
+      await using owner = guardedProcess(directory.path, "claim");
+      expect(await owner.ask("put")).toBe("ok");
+      const before = files();
+      using file = new ClaimFile({ directory: directory.path, isDirect: false });
+      file.write("owner", "other");
+      if (["insert", "flush"].includes(command)) await Bun.sleep(CLAIM_VALID_MS);
+      const answer = await owner.ask(command);
+      if (command !== "exit") expect(answer).toContain("has lost its claim");
+      await owner.ended;
+      expect(files()).toEqual(before);
+    },
+  );
 
   test("on a local disk makes no claim", async () => {
     using directory = scratch();
@@ -124,5 +132,7 @@ test("the innermost mount decides a volume's kind, and only local locks cause a 
   );
   const volumes = ["/nas/x", "/nas/four", "/pool/x", "/nasty"].map((path) => volumeIn(mounts, path));
   expect(volumes.map(({ kind }) => kind)).toEqual(["network", "network", "fuse", "local"]);
-  expect(volumes.flatMap((one) => localLocksWarning(one) ?? [])).toEqual([expect.stringContaining("/nas is mounted with nolock")]);
+  expect(volumes.flatMap((one) => localLocksWarning(one) ?? [])).toEqual([
+    expect.stringContaining("/nas is mounted with nolock"),
+  ]);
 });

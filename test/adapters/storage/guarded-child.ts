@@ -1,6 +1,7 @@
-/** Opens a database in a data directory, and obeys one command per line. With `claim`, it treats the directory's volume as FUSE. */
-import { claimDirectory } from "../../../src/adapters/storage/claims/claim.ts";
+/** Opens a database in a data directory, and obeys one command per line. With `claim`, it treats the volume as FUSE. */
+
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { claimDirectory } from "../../../src/adapters/storage/claims/claim.ts";
 import { LOCK, openDataDir } from "../../../src/adapters/storage/data-dir.ts";
 import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { messageOf } from "../../../src/core/base/errors.ts";
@@ -13,7 +14,8 @@ process.on("uncaughtException", stop);
 
 async function run(directory: string, options: readonly string[]): Promise<void> {
   const dataDir = openDataDir(directory, "datanode", realRuntime().random);
-  if (options.includes("claim")) claimDirectory(directory, dataDir.file(LOCK), { type: "fuse", mountPoint: "/", options: [], kind: "fuse" });
+  if (options.includes("claim"))
+    claimDirectory(directory, dataDir.file(LOCK), { type: "fuse", mountPoint: "/", options: [], kind: "fuse" });
   const synchronous = options.includes("full") ? "FULL" : "NORMAL";
   const database = Database.open(dataDir.file("node.db"), { synchronous, pageBytes: 4096, migrations: ["CREATE TABLE t (v)"] });
   const insert = () => database.transaction(() => database.prepare("INSERT INTO t VALUES (randomblob(50000))").run(), 0);

@@ -17,7 +17,14 @@ if (LONG && !CAN_MOUNT) process.stderr.write("\n*** SKIPPED: pools need root on 
 async function pool(root: string, name: string, options = "cache.files=partial") {
   const [cache, array, point] = [join(root, "cache"), join(root, "array"), join(root, name)];
   for (const path of [cache, array, point]) mkdirSync(path, { recursive: true });
-  const daemon = Bun.spawn(["mergerfs", "-f", "-o", `use_ino,minfreespace=1M,category.create=ff,${options}`, `${cache}:${array}`, point]);
+  const daemon = Bun.spawn([
+    "mergerfs",
+    "-f",
+    "-o",
+    `use_ino,minfreespace=1M,category.create=ff,${options}`,
+    `${cache}:${array}`,
+    point,
+  ]);
   endWithThisProcess(daemon);
   await until(() => statSync(point).dev !== statSync(root).dev, "the pool is mounted", 60_000);
   return {
@@ -101,7 +108,8 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
     await using server = await launch(first.data);
     const { supernode } = await server.ready;
     const { stdout } = await runCommand(builtBinary(), ["doctor", "--json", "--supernode", supernode]);
-    for (const folder of ["dn1", "super"]) expect(stdout).toMatch(new RegExp(`nothing is lost. Exclude ${first.data}\\S*/${folder} from`));
+    for (const folder of ["dn1", "super"])
+      expect(stdout).toMatch(new RegExp(`nothing is lost. Exclude ${first.data}\\S*/${folder} from`));
     expect(stdout).not.toContain("may be lost");
   });
 });

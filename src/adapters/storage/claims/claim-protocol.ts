@@ -2,7 +2,7 @@
  * Decides which process may write in a directory whose locks may not reach other machines.
  *
  * A newcomer writes its name into `request`. A living owner copies that name into `answer`, and the newcomer gives up. Without an
- * answer, the newcomer writes its name into `owner`. An owner never writes that field again, so one that wakes from a pause cannot
+ * answer, the newcomer writes its name into `owner`. An owner never writes that field again, so one that was paused cannot
  * take the claim back. Each side reads after it has written, so at least one of two racing processes sees the other.
  */
 import type { ClaimStore } from "./claim-file.ts";

@@ -57,7 +57,7 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
 }
 
 /**
- * Call this before a write to a data directory, and again before the write is acknowledged. If the claim is lost, the process ends.
+ * Call this before a write to a data directory, and again before the write is acknowledged. A lost claim ends the process.
  * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
  */
 export function requireClaim(directory: string, ageMsMax: number = CLAIM_VALID_MS): void {
@@ -92,7 +92,7 @@ class Claim {
     if (this.#loss !== undefined) throw this.#loss;
     if (this.#ageMs() < ageMsMax) return;
     this.#confirm();
-    // A reply that was delayed by a stall may be out of date. One more read is the limit, or a slow volume could never be written.
+    // A reply after a stall may be out of date. One more read is the limit, or a slow volume could never be written.
     if (this.#ageMs() >= CLAIM_VALID_MS) this.#confirm();
   }
 

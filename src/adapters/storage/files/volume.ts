@@ -1,4 +1,4 @@
-/** Tells on what kind of volume a directory is. Only Linux has the mount table for that; elsewhere every volume counts as local. */
+/** Tells on what kind of volume a directory is. Outside Linux, every volume counts as local. */
 import { readFileSync, realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { type MountEntry, parseMountTable } from "../../runtime/mount-table.ts";

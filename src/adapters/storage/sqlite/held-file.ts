@@ -1,6 +1,6 @@
 /**
  * Tells whether a path still leads to a file that is open. On a local disk, the inode number says so. Other volumes may change
- * the number of the same file, or give a copy the same number, and their `fstat` may follow the path. There, a suspicion is tested
+ * the number of the same file, or give a copy the same number, and their `fstat` may follow the path. There, a doubt is tested
  * by a write through the descriptor, which must change the modification time at the path.
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
