@@ -109,7 +109,7 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
     const { supernode } = await server.ready;
     const { stdout } = await runCommand(builtBinary(), ["doctor", "--json", "--supernode", supernode]);
     for (const folder of ["dn1", "super"])
-      expect(stdout).toMatch(new RegExp(`nothing is lost. Exclude ${first.data}\\S*/${folder} from`));
-    expect(stdout).not.toContain("may be lost");
+      expect(String(stdout)).toMatch(new RegExp(`nothing is lost. Exclude ${first.data}\\S*/${folder} from`));
+    expect(String(stdout)).not.toContain("may be lost");
   });
 });
