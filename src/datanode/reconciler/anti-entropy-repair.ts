@@ -27,6 +27,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
 import { hasManyChunks, holdingsOf, namedIn, roleForChunk, roleIn } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
+import { readableHead } from "../../core/wire/codec.ts";
 import { type Ballot, type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -148,14 +149,14 @@ export class AntiEntropyRepair {
     return { kind: first.operation.random === current.operation.random ? "lost" : "late", what, sizeBytes };
   }
 
-  /** False if the peer holds a different head at the same ballot. */
+  /** False if the peer holds a different head at the same ballot. A head that cannot be decoded is left to its own scrub. */
   async #sameHead(path: Path, peer: number, ballot: Ballot, number: number): Promise<boolean> {
     const { peers, replica } = this.#parts;
     const request = { read: { path, want: Want.HEAD, version: 0 } };
     const { held } = await peers.call(peer, number, request, QUORUM_TIMEOUT_MS);
     const own = replica.accepted(path);
     if (!held || compareBallots(held.ballot, ballot) !== 0 || compareBallots(own.ballot, ballot) !== 0) return true;
-    return Buffer.compare(held.head, own.head) === 0;
+    return Buffer.compare(held.head, own.head) === 0 || !readableHead(held.head) || !readableHead(own.head);
   }
 
   /**

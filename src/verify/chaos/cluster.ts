@@ -33,6 +33,8 @@ export interface ClusterUnderTest {
   metrics(supernode: ServerName): Promise<string | undefined>;
   /** Damages one chunk file. Returns a description, or undefined if there is no chunk. */
   damageChunk(server: ServerName, random: Random): string | undefined;
+  /** Damages a record of a stopped server, if it has one that other replicas can repair. Returns what was done. */
+  damageRecord(server: ServerName, random: Random): string;
   /** Damages the database of a stopped server. `undo` restores it. */
   damageDatabase(server: ServerName, random: Random): { readonly description: string; readonly undo: Undo };
   /** From now on, the wall clock of the server, or of all clients, is wrong by this much. */

@@ -19,6 +19,7 @@ export const FAULTS = {
   reset: "all connections of a server break; needs --network proxies",
   "disk-full": "the disk of a DataNode, a small tmpfs, is full for a while; needs root or namespaces",
   "bit-rot": "a file with a chunk or a shard is damaged, truncated or lost",
+  "record-rot": "a bit flips in the record of a file, in the database of a stopped DataNode",
   "database-rot":
     "a page in the database of a stopped DataNode is damaged, and restored if the node refuses to start; only on request",
   clock: "the wall clock of a server, or of the clients, jumps by up to a year",
@@ -77,6 +78,7 @@ const SHARES: Readonly<Record<FaultKind, number>> = {
   reset: 6,
   "disk-full": 3,
   "bit-rot": 8,
+  "record-rot": 4,
   "database-rot": 2,
   clock: 6,
 };
@@ -116,7 +118,7 @@ export function possible(kind: FaultKind, { gateways, rotting, fillable, impossi
   if (impossible.has(kind)) return false;
   if (kind === "kill-gateway") return gateways.length > 0;
   if (kind === "disk-full") return fillable.length > 0;
-  if (kind === "bit-rot" || kind === "database-rot") return rotting.length > 0;
+  if (kind === "bit-rot" || kind === "record-rot" || kind === "database-rot") return rotting.length > 0;
   return true;
 }
 
@@ -161,6 +163,7 @@ function drawServers(kind: FaultKind, options: FaultPlanOptions, random: Random,
     case "disk-full":
       return [pick(fillable)];
     case "bit-rot":
+    case "record-rot":
     case "database-rot":
       return [pick(rotting)];
     case "freeze":

@@ -88,6 +88,8 @@ export class Nemesis {
         return this.#alone(fault, `${servers.join(", ")} killed, down ${forMs}`, () => this.#kill(servers, lastsMs));
       case "freeze":
         return this.#alone(fault, `${first} frozen ${forMs}`, () => cluster.freeze(first, lastsMs));
+      case "record-rot":
+        return this.#alone(fault, `${first} killed to damage a record`, () => this.#damageRecord(first, lastsMs));
       case "database-rot":
         return this.#alone(fault, `${first} killed, its database damaged`, () => this.#damageDatabase(first, lastsMs));
       case "partition":
@@ -145,6 +147,14 @@ export class Nemesis {
     await Promise.all(servers.map((server) => this.#ports.cluster.kill(server)));
     await this.#sleep(lastsMs);
     await Promise.all(servers.map((server) => this.#startAgain(server)));
+  }
+
+  async #damageRecord(server: ServerName, lastsMs: number): Promise<void> {
+    const { cluster, random, say } = this.#ports;
+    await cluster.kill(server);
+    say(`  ${server}: ${cluster.damageRecord(server, random)}`);
+    await this.#sleep(lastsMs);
+    await this.#startAgain(server);
   }
 
   async #damageDatabase(server: ServerName, lastsMs: number): Promise<void> {

@@ -80,7 +80,7 @@ export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
   };
 }
 
-/** Only used on request: rows of node.db have no checksums, so nothing is promised yet about damage there. */
+/** Only used on request: after damage to an arbitrary page, an operator may have to replace the disk. */
 const ASKED_FOR: readonly FaultKind[] = ["database-rot"];
 
 function faultsOf(text: string | undefined, gateways: number): readonly FaultKind[] {

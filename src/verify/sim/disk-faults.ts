@@ -12,9 +12,11 @@ import type { ClusterShape } from "./first-map.ts";
 import type { Heal, Inject, NetworkFaults } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";
 import type { ProcessFaults } from "./process-faults.ts";
-import { possibleLosses } from "./row-loss.ts";
+import { damageableHeads, possibleLosses } from "./row-loss.ts";
 import type { Trace } from "./trace.ts";
 
+/** The share of the flipped bits that hit a head instead of content. */
+const HEAD_SHARE = 0.35;
 const REACHES_LOOK_MS = 50;
 const REACHES_LOOKS = 40;
 
@@ -91,9 +93,10 @@ export class DiskFaults {
    * value, a read may have returned it, and nothing could restore it. Copies on replicas that are leaving do not count, because
    * they will be dropped. Nor do those of a partition that is moving from a single replica: the move may be taken back.
    */
-  #flipBit({ choices: [whom, which, where] }: PlannedFault): undefined {
+  #flipBit({ choices: [whom, which, where, what] }: PlannedFault): undefined {
     const [bad] = this.damaged;
     const disk = bad ?? this.#processes.dataHost(whom).disk;
+    if (what < HEAD_SHARE && this.#damageHead(disk, which)) return undefined;
     const { map } = this.#cluster;
     const staying = ({ sets }: Configuration) =>
       sets[0]?.nodes.length === 1 && sets.length > 1 ? [] : (sets.at(-1)?.nodes ?? []);
@@ -122,6 +125,16 @@ export class DiskFaults {
       disk.store.rows.flipBit(copy.path, copy.random, Math.floor(where * 16));
     }
     return undefined;
+  }
+
+  /** Returns false if the disk has no head that the others could repair. */
+  #damageHead(disk: Disk, which: number): boolean {
+    const paths = damageableHeads(disk, this.#cluster);
+    if (paths.length === 0) return false;
+    const path = pick(paths, which);
+    this.#parts.trace.event(`the head of ${path} is damaged on ${disk.key}`);
+    this.damaged.add(disk);
+    return disk.store.rows.damageHead(path);
   }
 
   /** Loses one to three rows of the damaged disk, while its process is dead. */

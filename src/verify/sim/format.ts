@@ -2,11 +2,11 @@
 
 import type { NodeWrites } from "../../core/datanode-ports.ts";
 import { formatBallot } from "../../core/register/ballot.ts";
-import { headCodec } from "../../core/wire/codec.ts";
+import { readableHead } from "../../core/wire/codec.ts";
 import { type AnswerBody, type Request, Want } from "../../core/wire/messages.ts";
 
 function versionOf(head: Uint8Array): string {
-  return head.length === 0 ? "" : ` version ${headCodec.decode(head).current.version}`;
+  return head.length === 0 ? "" : ` version ${readableHead(head)?.current.version ?? "damaged"}`;
 }
 
 /** Undefined for commits without accepts, stripes and shards. */

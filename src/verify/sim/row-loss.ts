@@ -15,7 +15,8 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
-import { headCodec } from "../../core/wire/codec.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Head } from "../../core/wire/messages.ts";
 import type { Disk } from "./disk.ts";
 import type { DiskView } from "./invariants/disk-view.ts";
 
@@ -43,15 +44,28 @@ export function possibleLosses(disk: Disk, view: DiskView): readonly Loss[] {
   return [...files, ...chunks];
 }
 
-function lossesOf(path: Path, { store }: Disk, others: readonly Disk[] | undefined): readonly Loss[] {
+/** The files whose heads may be damaged on this disk. The same budget applies as for losing them. */
+export function damageableHeads(disk: Disk, view: DiskView): readonly Path[] {
+  if (disk.store.isFlushing) return [];
+  return disk.store.rows.paths().filter((path) => redundantHead(path, disk, othersOf(partitionOf(view.map, path), disk, view)));
+}
+
+/** The file's intact head on this disk, if all others have the same value or a newer one. */
+function redundantHead(path: Path, { store }: Disk, others: readonly Disk[] | undefined): Head | undefined {
   const held = store.register(path);
-  if (held === undefined || others === undefined) return [];
+  if (held === undefined || others === undefined) return undefined;
   const isHeld = others.every(({ store: other }) => {
     const register = other.register(path);
     return register !== undefined && compareBallots(register.ballot, held.ballot) >= 0;
   });
-  if (!isHeld) return [];
-  const { current, history } = headCodec.decode(held.head);
+  return isHeld ? readableHead(held.head) : undefined;
+}
+
+function lossesOf(path: Path, disk: Disk, others: readonly Disk[] | undefined): readonly Loss[] {
+  const { store } = disk;
+  const head = redundantHead(path, disk, others);
+  if (head === undefined || others === undefined) return [];
+  const { current, history } = head;
   const contents = [current, ...history].filter((version) => {
     const { random } = version.operation;
     return (

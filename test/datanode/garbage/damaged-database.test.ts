@@ -5,6 +5,7 @@ import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
+import { Rounds } from "../../../src/datanode/coordinator/rounds.ts";
 import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
 import { answerInstead, collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 
@@ -16,7 +17,9 @@ async function start(shape = {}) {
   const world = await collectingCluster(shape);
   const { cluster, client, until, run, skip } = world;
   const bytes = newChunk();
+  using propose = spyOn(Rounds.prototype, "propose");
   await until(client.put("/f", bytes));
+  for (const rounds of propose.mock.contexts) rounds.heads.delete("/f"); // a cached head would cover for a damaged one
   cluster.runtime.advance(5_000);
   const { store, files } = cluster.disk(1);
   let orphanCount = 0;

@@ -159,7 +159,7 @@ test("the hints of an earlier process shorten no waiting period, and delete no n
   const { cluster, putAll, store, until, status, chunkFiles } = await start();
   await putAll();
   await putAll();
-  const longAgo = `another ${-DAY_MS} ${-DAY_MS} 1 1 4096`;
+  const longAgo = `another ${-DAY_MS} ${-DAY_MS} 1 1 4096 1`;
   const hints = store.chunksAfter("", 99).map(({ chunk, owner }) => [`orphan ${owner}\x01${chunk.slice(0, 16)}`, longAgo]);
   cluster.crash(1);
   await until(store.commit(writes({ hints })));

@@ -44,7 +44,7 @@ test("an hour has far more than a thousand faults, of every kind", () => {
 
 test("bytes are damaged only on the given nodes, and only the given disks are filled", () => {
   for (const { kind, servers } of anHour(4)) {
-    if (kind === "bit-rot" || kind === "database-rot") expect(servers).toEqual(["dn-2"]);
+    if (kind.endsWith("-rot")) expect(servers).toEqual(["dn-2"]);
     if (kind === "disk-full") expect(servers).toEqual(["dn-3"]);
   }
 });
@@ -55,7 +55,8 @@ test("faults in things that the cluster does not have are not planned", () => {
       ({ kind }) => kind,
     ),
   );
-  for (const kind of ["bit-rot", "database-rot", "disk-full", "cut", "one-way"] as const) expect(kinds.has(kind)).toBe(false);
+  for (const kind of ["bit-rot", "record-rot", "database-rot", "disk-full", "cut", "one-way"] as const)
+    expect(kinds.has(kind)).toBe(false);
 });
 
 test("gateways are killed and suspended, and a cluster without them gets no such faults", () => {

@@ -61,6 +61,11 @@ class FakeCluster implements ClusterUnderTest {
     return "damaged";
   }
 
+  damageRecord(server: string): string {
+    expect(this.down.has(server)).toBe(true);
+    return "damaged";
+  }
+
   damageDatabase(server: string): { description: string; undo: Undo } {
     expect(this.down.has(server)).toBe(true);
     this.#rotten.add(server);

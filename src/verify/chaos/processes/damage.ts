@@ -14,12 +14,17 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../../core/base/errors.ts";
+import { ChosenMarks } from "../../../adapters/storage/datanode/chosen-marks.ts";
+import { DATABASE_OPTIONS } from "../../../adapters/storage/datanode/node-store.ts";
+import { Database } from "../../../adapters/storage/sqlite/sqlite.ts";
+import { assert, codeOf } from "../../../core/base/errors.ts";
 import type { Random } from "../../../core/ports.ts";
 
 /** Flipped bytes lie within one sector. */
 const FLIPPED_BYTES_MAX = 16;
 const SECTOR_BYTES = 512;
+/** A record is damaged among this many recent ones, whose files are likely to be used again. */
+const RECENT_RECORDS = 32;
 /** The database's file name. Its WAL is never damaged, because SQLite treats a bad frame as the log's end, as after a crash. */
 const DATABASE = "node.db";
 const DATABASE_FILES = [DATABASE, `${DATABASE}-wal`, `${DATABASE}-shm`];
@@ -56,6 +61,44 @@ export function damageDatabaseFile(dataDir: string, keepIn: string, random: Rand
       for (const name of files) copyFileSync(join(keepIn, name), join(dataDir, name));
     },
   };
+}
+
+/** Flips a bit in the head of a file, and returns what was done. No process may have the database open. */
+export function damageRecord(dataDir: string, random: Random): string {
+  let database: Database | undefined;
+  try {
+    database = Database.open(join(dataDir, DATABASE), DATABASE_OPTIONS);
+    return flipHead(database, random);
+  } catch (error) {
+    if (codeOf(error) !== "STORAGE_FULL") throw error;
+    return "no record was damaged, because the disk is full";
+  } finally {
+    database?.close();
+  }
+}
+
+/** Only a head that is known to be chosen is damaged, because then another replica has it. */
+function flipHead(database: Database, random: Random): string {
+  const newest = database
+    .prepare<[number, string]>("SELECT max(sequence), path FROM accepted GROUP BY path ORDER BY 1 DESC")
+    .rows();
+  const [saved = ""] = database.prepare<[string]>("SELECT value FROM meta WHERE name = 'chosen'").row() ?? [];
+  const sequences = newest.map(([sequence]) => sequence);
+  const marks = new ChosenMarks(saved, sequences[0] ?? 0, (after) => sequences.filter((sequence) => sequence > after));
+  const chosen = newest.filter(([sequence]) => marks.has(sequence)).slice(0, RECENT_RECORDS);
+  const [sequence, path] = chosen[Math.floor(random.unit() * chosen.length)] ?? [];
+  if (sequence === undefined) return "no record was damaged, because none is known to be chosen";
+  const [head] = database.prepare<[Buffer]>("SELECT head FROM accepted WHERE sequence = ?").row(sequence) ?? [];
+  const sums = database.prepare<number[]>("SELECT * FROM sums WHERE sequence = ?").row(sequence);
+  if (head === undefined || sums === undefined) return `the record of ${path} was not damaged, because it has no checksum yet`;
+  const bit = Math.floor(random.unit() * 8 * head.length);
+  head.writeUInt8(head.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+  // The row may still be in the log, whose frames have checksums. So SQL changes it, and puts back what a trigger removes.
+  database.transaction(() => {
+    database.prepare<[]>("UPDATE accepted SET head = ? WHERE sequence = ?").run(head, sequence);
+    database.prepare<[]>(`INSERT OR REPLACE INTO sums VALUES (${sums.map(() => "?").join()})`).run(...sums);
+  }, head.length + database.pageBytes);
+  return `bit ${bit} of the head of ${path} flipped`;
 }
 
 /** Flips some bytes near each other. Returns how many and where, in words. */

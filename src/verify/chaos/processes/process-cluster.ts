@@ -17,7 +17,7 @@ import type { ClusterUnderTest, Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName, SUPERNODE } from "../faults.ts";
 import { STRIPES_SPEED } from "../recoding.ts";
 import { holderOf } from "./callers.ts";
-import { damageChunkFile, damageDatabaseFile } from "./damage.ts";
+import { damageChunkFile, damageDatabaseFile, damageRecord } from "./damage.ts";
 import { Gateway, serviceOf } from "./gateway.ts";
 import { NamespaceNetwork } from "./namespace-network.ts";
 import type { Network } from "./network.ts";
@@ -218,6 +218,10 @@ export class ProcessCluster implements ClusterUnderTest {
 
   damageChunk(server: ServerName, random: Random): string | undefined {
     return damageChunkFile(this.#member(server).dataDir, random);
+  }
+
+  damageRecord(server: ServerName, random: Random): string {
+    return damageRecord(this.#member(server).dataDir, random);
   }
 
   damageDatabase(server: ServerName, random: Random): { readonly description: string; readonly undo: Undo } {

@@ -11,7 +11,7 @@ import { deadOf } from "../../../core/cluster/map/standing.ts";
 import { formatBallot, sameBallot } from "../../../core/register/ballot.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { holdingsOf, roleForRegister, roleIn } from "../../../core/register/holdings.ts";
-import { headCodec } from "../../../core/wire/codec.ts";
+import { readableHead } from "../../../core/wire/codec.ts";
 import type { Head, ListEntry } from "../../../core/wire/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
@@ -86,6 +86,10 @@ export function leftovers(view: DiskView, paths: readonly Path[]): string | unde
 export function notWhole(view: DiskView, paths: readonly Path[]): string | undefined {
   const { map } = view;
   for (const path of paths) {
+    for (const node of replicasOf(configurationOf(map, partitionOf(map, path)))) {
+      const stored = view.diskOfNode(node)?.store.register(path);
+      if (stored !== undefined && !readableHead(stored.head)) return `the head of ${path} is damaged at ${nodeName(node)}`;
+    }
     const head = agreedHead(view, path);
     if (head === undefined) continue;
     for (const { number } of map.nodes) {
@@ -123,7 +127,8 @@ export function agreedHead(view: DiskView, path: Path): Head | undefined {
   const { map } = view;
   for (const node of replicasOf(configurationOf(map, partitionOf(map, path)))) {
     const stored = view.diskOfNode(node)?.store.register(path);
-    if (stored !== undefined) return headCodec.decode(stored.head);
+    const head = stored && readableHead(stored.head);
+    if (head !== undefined) return head;
   }
   return undefined;
 }
