@@ -17,7 +17,7 @@
 
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { adviseOnLock, adviseWriteAccess } from "../../core/base/container-advice.ts";
+import { adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { assert, codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
@@ -39,6 +39,7 @@ import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatc
 import { adviseOnLostMap } from "./supernode/lost-map-advice.ts";
 import { repairMap } from "./supernode/map-repair.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
+import { isProbeFile, lockFailure, requireUsableVolume } from "./volume-check.ts";
 
 /** Up to this size, every start checks the whole database (about a second). A larger one is checked only after it was copied. */
 const QUICK_CHECK_BYTES_MAX = 256 * MIB;
@@ -101,7 +102,7 @@ export function openDataDir(
     if (keyFiles !== undefined) readKeyFile(keyFiles.current, !existsSync(join(path, "identity.json")));
     makeDirectory(path);
     if (keyFiles !== undefined) requireOutside(path, keyFiles.current);
-    identityFor(path, role);
+    if (identityFor(path, role) === undefined) requireUsableVolume(path);
     const unlock = lock(path);
     try {
       // Read it again under the lock: another process may have just created it.
@@ -234,7 +235,7 @@ function identityFor(path: string, role: ServerRole): Identity | undefined {
     if (identity.role !== role) throw unusable(path, `it belongs to a ${identity.role}, but this is a ${role}`);
     return identity;
   }
-  const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name) && !isVolumeEntry(name));
+  const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name) && !isVolumeEntry(name) && !isProbeFile(name));
   if (names.length === 0) return undefined;
   if (Object.values(DATABASE).some((name) => names.includes(name))) {
     throw unusable(
@@ -322,8 +323,7 @@ function lock(path: string): { release: () => void; undo: () => void } {
   try {
     unlock = lockFile(file);
   } catch (error) {
-    if (!(error instanceof QdfsError) || error.code !== "DATA_DIR_LOCKED") throw error;
-    throw new QdfsError("DATA_DIR_LOCKED", `another process uses the data directory ${path}`, { path, hint: adviseOnLock() });
+    throw lockFailure(error, path);
   }
   let unclaim: () => void;
   try {
