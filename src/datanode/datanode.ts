@@ -233,7 +233,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   async reinstate(request: ReinstateRequest, caller?: Caller): Promise<ReinstateReply> {
     this.#requireCoordinator(request.path, caller);
     checkReinstate(request, this.#parts.maps.map.policy);
-    await this.#parts.coordinator.reinstate(request);
+    await this.#parts.coordinator.reinstate(request, this.repairs.reconciler);
     return {};
   }
 

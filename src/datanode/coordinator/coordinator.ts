@@ -48,7 +48,7 @@ import type { DroppedVersions } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { giveUp } from "./give-up.ts";
-import { reinstate } from "./reinstate.ts";
+import { type ContentWriter, reinstate } from "./reinstate.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
 import { Settler } from "./settler.ts";
 
@@ -154,8 +154,8 @@ export class Coordinator {
     return giveUp({ ...this.#parts, store }, path);
   }
 
-  async reinstate(request: ReinstateRequest): Promise<void> {
-    await reinstate(this.#parts, request);
+  async reinstate(request: ReinstateRequest, writer: ContentWriter): Promise<void> {
+    await reinstate({ ...this.#parts, writer }, request);
   }
 
   settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {

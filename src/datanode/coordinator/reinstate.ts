@@ -8,14 +8,19 @@ import { archivedName } from "../../core/base/register-name.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import { isArchived } from "../../core/register/archived.ts";
-import { headAlone, isInline, keptVersion } from "../../core/register/head.ts";
-import { headCodec } from "../../core/wire/codec.ts";
+import { isInline, keptVersion } from "../../core/register/head.ts";
 import { plainExtents } from "../../core/wire/extents.ts";
-import type { Head, ReinstateRequest, Version } from "../../core/wire/messages.ts";
+import type { Configuration, Head, ReinstateRequest, Version } from "../../core/wire/messages.ts";
 import { Attempt } from "./attempt.ts";
 import type { FileChangeParts } from "./file-change.ts";
 import { encodeValue, type Try } from "./rounds.ts";
 
+/** The reconciler, which writes all content that does not arrive with an accept. */
+export interface ContentWriter {
+  storeContent(path: Path, configuration: Configuration, version: Version, content: Uint8Array): Promise<void>;
+}
+
+type Parts = FileChangeParts & { readonly writer: ContentWriter };
 type Done = "done" | "retry";
 
 /**
@@ -23,7 +28,7 @@ type Done = "done" | "retry";
  * @throws QdfsError VERSION_DIFFERS if the file has no such version; NOT_ALLOWED if it is locked and intact; as a mutation
  */
 export function reinstate(
-  parts: FileChangeParts,
+  parts: Parts,
   request: ReinstateRequest,
   register: Path = request.path,
   number: number = request.version.version,
@@ -50,14 +55,14 @@ export function reinstate(
 }
 
 async function replaceContent(
-  parts: FileChangeParts,
+  parts: Parts,
   { path, version, content }: ReinstateRequest,
   attempt: Attempt,
   at: Try,
   base: Head,
   kept: Version | undefined,
 ): Promise<Done> {
-  const { chunks, contents, replica, rounds } = parts;
+  const { chunks, contents, rounds } = parts;
   const register = attempt.path;
   if (kept === undefined || !isSameVersion(kept, version))
     throw new QdfsError("VERSION_DIFFERS", `${path} has no version ${version.version} with this content`);
@@ -79,14 +84,7 @@ async function replaceContent(
     if (proposed.kind !== "chosen") return await rounds.failed(attempt, proposed);
   }
   // The other replicas fetch inline bytes from this one when they repair the file.
-  if (isInline(healed))
-    await replica.fill({
-      path: register,
-      operationId: kept.operation.random,
-      content,
-      head: headCodec.encode(headAlone(healed)),
-      configuration: at.configuration.number,
-    });
+  if (isInline(healed)) await parts.writer.storeContent(register, at.configuration, healed, content);
   return "done";
 }
 

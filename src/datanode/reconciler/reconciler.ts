@@ -228,19 +228,23 @@ export class Reconciler {
     version: Version,
     addedBytes: number,
   ): Promise<Pick<RestoredContent, "failure" | "isLost"> | undefined> {
-    const { contents, repairSpace, replica } = this.#parts;
+    const { contents, repairSpace } = this.#parts;
     const found = await contents.fromOthers(path, configuration, version);
     if ("error" in found) return { failure: found.error, isLost: found.lost };
-    const head = headCodec.encode(headAlone(version));
-    const { random } = version.operation;
     try {
-      const filling = { path, operationId: random, head, content: found.bytes, configuration: configuration.number };
-      await repairSpace.use(addedBytes, "inline", () => replica.fill(filling));
+      await repairSpace.use(addedBytes, "inline", () => this.storeContent(path, configuration, version, found.bytes));
       return undefined;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       return { failure: error, isLost: false }; // for example, the disk is full
     }
+  }
+
+  /** Stores the inline bytes of a version. The caller has verified them. */
+  storeContent(path: Path, configuration: Configuration, version: Version, content: Uint8Array): Promise<void> {
+    const head = headCodec.encode(headAlone(version));
+    const { random } = version.operation;
+    return this.#parts.replica.fill({ path, operationId: random, head, content, configuration: configuration.number });
   }
 
   /** Whether the accepted head names the version. False if the file was erased. */

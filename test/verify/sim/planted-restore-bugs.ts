@@ -11,7 +11,7 @@ const PROTECTION = "test/host/backup/restore/protection.test.ts";
 export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/coordinator/give-up.ts", HEALING, [
     [
-      "P67: a record is given up without asking all replicas",
+      "P67: a damaged record is judged without all replicas",
       "configuration: askingAll(at.configuration)",
       "configuration: at.configuration",
       "is silent",

@@ -112,7 +112,7 @@ test("a record is not given up while a replica is silent, or has it intact", asy
   cluster.crash(3);
   for (const number of [1, 2]) cluster.disk(number).store.rows.damageHead(PATH);
   expect(await codeFrom(until(client.read(PATH)))).toBe("QUORUM_UNAVAILABLE");
-  expect(await codeFrom(until(client.records.giveUp(PATH)))).toBe("QUORUM_UNAVAILABLE");
+  expect(await codeFrom(until(cluster.member(1).node.giveUp({ path: PATH })))).toBe("QUORUM_UNAVAILABLE");
   cluster.restart(3);
   runtime.advance(1_000);
   expect(await until(client.records.giveUp(PATH))).toEqual({ changed: false, version: 1 });
