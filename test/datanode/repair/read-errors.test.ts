@@ -124,3 +124,27 @@ test("a failed system call means neither damage nor an unusable directory", asyn
   expect(await codeFrom(files.read(chunk))).toBe("CHUNKS_MISSING");
   expect(await codeFrom(files.readRange(chunk, 0, new Uint8Array(1)))).toBe("CHUNKS_MISSING");
 });
+
+const knownDamage = (): QdfsError => new QdfsError("DATA_DIR_UNUSABLE", "the database is damaged", { isKnown: true });
+
+test.each(["rowsAfter", "chunksAfter"] as const)("a scrub ends, and fails, if damage breaks %s", async (method) => {
+  const { cluster, scrub } = await start("one copy");
+  const { node, store } = cluster.member(1);
+  spyOn(store, method).mockImplementation(() => {
+    throw knownDamage();
+  });
+  await scrub();
+  cluster.runtime.advance(10_000);
+  expect(await cluster.until(node.scrub({ start: false }))).toMatchObject({ running: false, unrepaired: 1 });
+  mock.restore();
+  await scrub();
+  expect([(await cluster.until(node.scrub({ start: false }))).unrepaired, cluster.fatal]).toEqual([0, []]);
+});
+
+test("a commit that meets damage is refused, and the DataNode goes on", async () => {
+  const { cluster, client, expectRecovery } = await start("one copy");
+  spyOn(cluster.member(1).store, "commit").mockImplementation(() => Promise.reject(knownDamage()));
+  await expect(cluster.until(client.put("/g", BYTES))).rejects.toBeInstanceOf(QdfsError);
+  mock.restore();
+  await expectRecovery();
+});

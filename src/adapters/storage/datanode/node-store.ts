@@ -312,8 +312,9 @@ export class SqliteNodeStore implements NodeStore {
         this.#cache.keep(path, null);
         return undefined;
       }
-      const row = this.#rows.accepted(path, sequence, "content");
-      const found = { ...this.#decoded(row), content: row.content };
+      // A cached head is verified already, and readers verify the content with it.
+      const register = known ?? this.#decoded(this.#rows.accepted(path, sequence, "head"));
+      const found = { ...register, content: this.#damage.guard("records", () => this.#sql.content.row(sequence)?.[0] ?? null) };
       this.#cache.keep(path, found);
       return found;
     });

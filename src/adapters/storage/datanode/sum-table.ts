@@ -15,11 +15,18 @@ const BATCH_ROWS = 256;
 /** While nothing can be written, further rows get their checksums later, from the disk. */
 const UNSAVED_MAX = 65_536;
 const ROW_BYTES = 32;
+/** The rows of one INSERT. A statement for each row would cost several times as much. */
+const INSERT_ROWS = 32;
+const COLUMNS = 5;
 
 function statements(database: Database) {
   return {
     get: database.prepare<readonly unknown[]>("SELECT path, vote, head, own FROM sums WHERE sequence = ?"),
-    put: database.prepare<[]>("INSERT OR REPLACE INTO sums SELECT sequence, ?, ?, ?, ? FROM accepted WHERE sequence = ?"),
+    /** Skips the checksums of rows that were deleted meanwhile. */
+    put: database.prepare<[]>(
+      `INSERT OR REPLACE INTO sums SELECT * FROM (VALUES ${Array(INSERT_ROWS).fill("(?, ?, ?, ?, ?)")})
+       WHERE (SELECT 1 FROM accepted WHERE sequence = column1)`,
+    ),
     after: database.prepare<[number]>("SELECT sequence FROM sums WHERE sequence > ?"),
     last: database.prepare<[number | null]>("SELECT max(sequence) FROM sums"),
   };
@@ -87,7 +94,11 @@ export class SumTable {
     this.#sql ??= statements(database);
     const { put } = this.#sql;
     const write = (): void => {
-      for (const [sequence, sums] of this.#unsaved) put.run(sums[0], sums[1], sums[2], sums[3], sequence);
+      const count = INSERT_ROWS * COLUMNS;
+      const values: (number | null)[] = [];
+      for (const [sequence, sums] of this.#unsaved) values.push(sequence, ...sums);
+      while (values.length % count !== 0) values.push(null);
+      for (let at = 0; at < values.length; at += count) put.run(...values.slice(at, at + count));
       this.#meta.putMeta.run(SUMMED, this.through);
     };
     database.transaction(write, 2 * database.pageBytes + this.#unsaved.size * ROW_BYTES);
