@@ -131,7 +131,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   unreadable: { severity: "critical", fix: rereadHints },
   "damaged-database": {
     severity: "critical",
-    fix: (node) => [shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can`],
+    fix: (node) => [shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can; see docs/operations/damaged-database.md`],
   },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
