@@ -223,7 +223,9 @@ export interface DiskState {
   readonly clockSteps?: string | undefined;
 }
 
-/** The parts of a database: the files' records, the index of their paths, the chunk index with stripes and shards, and the rest. */
+/**
+ * The parts of a database: the files' records, the index of their paths, the chunk index with stripes and shards, and the rest.
+ */
 export const DAMAGED_PARTS = ["records", "paths", "chunks", "tables"] as const;
 export type DamagedPart = (typeof DAMAGED_PARTS)[number];
 
@@ -235,7 +237,9 @@ export interface Damage {
   readonly hidesFiles?: boolean;
 }
 
-/** Whether a call of the store has failed because of damage that it has recorded. It has written nothing, and can still be used. */
+/**
+ * Whether a call of the store has failed because of damage that it has recorded. It has written nothing, and can still be used.
+ */
 export function isKnownDamage(error: unknown): boolean {
   return detailsOf(error, "DATA_DIR_UNUSABLE").isKnown === true;
 }
@@ -245,12 +249,14 @@ export const DAMAGED_HEAD: Uint8Array = Uint8Array.of(0xff);
 
 /**
  * A store never returns a record that it can tell is damaged. If only the head is wrong, readers get DAMAGED_HEAD with the true
- * ballot. If the path or the ballot is wrong or unreadable, look-ups of that file and the log throw DATA_DIR_UNUSABLE, and scans of
- * the rows leave it out. While `paths` is damaged, `pathsAfter` and look-ups that find nothing throw that error, too. Each read
- * records the damage that it meets, so whoever relies on a complete scan must ask `damage` after it.
+ * ballot. If the path or the ballot is wrong or unreadable, look-ups of that file and the log throw DATA_DIR_UNUSABLE, and scans
+ * of the rows leave it out. While `paths` is damaged, `pathsAfter` and look-ups that find nothing throw that error, too. Each
+ * read records the damage that it meets, so whoever relies on a complete scan must ask `damage` after it.
  */
 export interface NodeStore {
-  /** The known damage, with at most one entry for each part. It survives a restart, and ends when it is repaired. Reads no disk. */
+  /**
+   * The known damage, with at most one entry for each part. It survives a restart, and ends when it is repaired. Reads no disk.
+   */
   damage(): readonly Damage[];
   /** Records damage that a caller has noticed. It ends when a whole later check of the database finds that part intact. */
   reportDamage(part: DamagedPart, why: string): void;

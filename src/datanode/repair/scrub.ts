@@ -4,7 +4,8 @@
  * order, then the files of chunks and shards. For the accepted value of each file, it also checks that everything in the head is
  * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served.
  *
- * Before that, the database checks its records and indexes (NodeStore.checkStep). Bytes in the system's cache are read from there.
+ * Before that, the database checks its records and indexes (NodeStore.checkStep). Bytes in the system's cache are read from
+ * there.
  *
  * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.

@@ -1,6 +1,6 @@
 /**
- * Decides when the steps of database-check.ts run. A damaged `paths` is rebuilt at once. Known damage is checked again from time to
- * time, so that it ends by itself. Rows without checksums get them in the remaining time.
+ * Decides when the steps of database-check.ts run. A damaged `paths` is rebuilt at once. Known damage is checked again from time
+ * to time, so that it ends by itself. Rows without checksums get them in the remaining time.
  */
 import { type CheckedStore, DatabaseCheck, type Steps } from "./database-check.ts";
 import { STEP_ROWS } from "./typed-rows.ts";

@@ -1,6 +1,6 @@
 /**
- * Verifies a DataNode's database: the rows against their checksums, `paths` against the rows in both directions, and the structure
- * of the other tables. The generators here do a bounded step at a time, and commits may happen between two steps.
+ * Verifies a DataNode's database: the rows against their checksums, `paths` against the rows in both directions, and the
+ * structure of the other tables. The generators here do a bounded step at a time, and commits may happen between two steps.
  */
 import { BEFORE_ALL_ROWS, DAMAGED_HEAD, type DamagedPart } from "../../../core/datanode-ports.ts";
 import { headAlone } from "../../../core/register/head.ts";
@@ -155,8 +155,8 @@ export class DatabaseCheck {
   }
 
   /**
-   * Builds a new `paths` from the rows, and replaces the old one in a single transaction. It gives up if a row is lost, because the
-   * old index is then the only witness of that file.
+   * Builds a new `paths` from the rows, and replaces the old one in a single transaction. It gives up if a row is lost, because
+   * the old index is then the only witness of that file.
    */
   *rebuildPaths(): Steps {
     const { database, tables, tryWrite } = this.#store;

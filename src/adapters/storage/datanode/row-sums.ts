@@ -1,7 +1,7 @@
 /**
- * The checksums of the rows of `accepted`. They have a table of their own, and never leave this disk. So earlier releases need not
- * know them: the triggers remove a row's checksums when any release changes it, and a row without checksums is unchecked. Inline
- * content is covered by the checksum in its head.
+ * The checksums of the rows of `accepted`. They have a table of their own, and never leave this disk. So earlier releases need
+ * not know them: the triggers remove a row's checksums when any release changes it, and a row without checksums is unchecked.
+ * Inline content is covered by the checksum in its head.
  */
 import { xxHash3, xxHash32 } from "../../../core/base/xxhash.ts";
 import { isCount } from "../stored-values.ts";
@@ -32,8 +32,8 @@ export type SummedRow = readonly [
 export type Sums = readonly [path: number, vote: number, head: number, own: number];
 
 /**
- * "head": only the head is wrong. "vote": the path, the ballot or the operation is wrong, so the replica does not know what it has
- * accepted. "unchecked": the columns have the right types, but their checksums are absent or damaged.
+ * "head": only the head is wrong. "vote": the path, the ballot or the operation is wrong, so the replica does not know what it
+ * has accepted. "unchecked": the columns have the right types, but their checksums are absent or damaged.
  */
 export type Verdict = "intact" | "unchecked" | "head" | "vote";
 

@@ -1,6 +1,6 @@
 /**
- * Takes a damaged table out of use. Dropping it follows its pointers, and a wrong one would free a page of another table. So it is
- * renamed, which reads none of its pages, and is dropped only if the whole database can be verified in the same transaction.
+ * Takes a damaged table out of use. Dropping it follows its pointers, and a wrong one would free a page of another table. So it
+ * is renamed, which reads none of its pages, and is dropped only if the whole database can be verified in the same transaction.
  */
 import { MIB } from "../../../core/limits.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";

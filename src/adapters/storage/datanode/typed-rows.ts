@@ -11,8 +11,8 @@ export type Query<Row extends readonly unknown[]> = Pick<Statement<Row>, "row" |
 export const STEP_ROWS = 256;
 
 /**
- * Prepares a query that throws DATA_DIR_UNUSABLE instead of returning impossible rows. `types` has a letter for each column: t for
- * text, i for an integer, b for a blob, and a for any value but NULL. The rows must rise in their first `keyCount` columns.
+ * Prepares a query that throws DATA_DIR_UNUSABLE instead of returning impossible rows. `types` has a letter for each column: t
+ * for text, i for an integer, b for a blob, and a for any value but NULL. The rows must rise in their first `keyCount` columns.
  */
 export function typedQuery<Row extends readonly unknown[]>(
   database: Database,
