@@ -286,7 +286,7 @@ export class FileRestore {
         this.#counts.versions += 1;
         this.#counts.sizeBytes += saved.sizeBytes;
       } catch (error) {
-        if (!(error instanceof QdfsError && (isDamage(error) || error.code === "NOT_ALLOWED"))) throw error;
+        if (!(error instanceof QdfsError && (error.code === "NOT_ALLOWED" || isDamage(error)))) throw error;
         // The version that this restore has just superseded is no failure. Older servers cannot reinstate it.
         if (wanted === stored[0] && error.code === "NOT_ALLOWED") continue;
         this.#noteGap(line.path);
