@@ -28,6 +28,11 @@ export function adviseOnDamage(dataDir: string, { node, dataKey }: Identity): st
 export function withDamageAdvice(error: unknown, dataDir: string, identity: Identity): unknown {
   if (!(error instanceof QdfsError) || identity.role !== "datanode" || error.message.includes("qdfs salvage")) return error;
   const isUnreadable = /^SQLITE_IOERR_(READ|CORRUPTFS)$/.test(String(error.details.sqlite));
+  const seemsForeign = error.details.format !== undefined || error.message.includes("belongs to disk");
+  if (seemsForeign) {
+    const advice = `If neither a newer qdfs nor a copy has changed this file, it is damaged: run ${salvageCommand(dataDir)}`;
+    return new QdfsError(error.code, `${error.message}. ${advice}`, error.details);
+  }
   if (!isDamage(error) && !isUnreadable) return error;
   return new QdfsError(error.code, `${error.message}. ${adviseOnDamage(dataDir, identity)}`, error.details);
 }

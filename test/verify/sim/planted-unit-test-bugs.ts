@@ -23,6 +23,7 @@ import { PROVISIONING_BUGS } from "./planted-provisioning-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
 import { RESTORE_GUARD_BUGS } from "./planted-restore-bugs.ts";
+import { SALVAGE_BUGS } from "./planted-salvage-bugs.ts";
 import { SHARD_BUGS } from "./planted-shard-bugs.ts";
 import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
@@ -643,4 +644,5 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...LOW_DISK_GUARD_BUGS,
   ...MIGRATION_GUARD_BUGS,
   ...VERIFICATION_BUGS,
+  ...SALVAGE_BUGS,
 ];

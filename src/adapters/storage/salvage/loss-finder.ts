@@ -176,10 +176,10 @@ export class LossFinder {
   /** The most records that can be lost without having been named, after `run`. Infinity if there is no bound. */
   unnamedMax(unexplainedPages: number): number {
     const bench = this.#bench;
-    const { damagedTables, meta, records } = this.#copier;
+    const { damagedTables, meta } = this.#copier;
     const unnamed = bench.number("SELECT count(*) FROM missing WHERE named = 0");
-    const hasGaps = bench.row("SELECT 1 FROM gaps") !== undefined;
-    const lacksRoot = !hasGaps && (records === 0 || bench.row("SELECT 1 FROM detached") !== undefined);
+    // Without a way to the table's root, no gap marks the place of a lost leaf.
+    const lacksRoot = !this.#copier.hasReachedRecords;
     if (lacksRoot && (unexplainedPages > 0 || meta.size === 0)) return Infinity;
     if (this.#hasAllSums && this.#inferredRows === 0) return unnamed;
     const indexed = damagedTables.has("paths") || damagedTables.has(UNKNOWN_TABLE) ? 0 : Number(meta.get("indexed")) || 0;

@@ -79,6 +79,8 @@ export class RowCopier {
   readonly meta = new Map<string, Value>();
   /** The tables that may lack rows. */
   readonly damagedTables = new Set<string>();
+  /** Whether the schema has led to `accepted`. */
+  hasReachedRecords = false;
   records = 0;
   /** The copied records that had no checksums. */
   unchecked = 0;
@@ -109,6 +111,7 @@ export class RowCopier {
   /** The second scan takes the rows of `accepted`. */
   takeRecord(found: Found): void {
     const { place } = found;
+    this.hasReachedRecords ||= place.table === "accepted";
     if (found.type === "row" && tableOf(found) === "accepted") this.#verify(found);
     else if (place.table === "accepted") this.#addGap(place);
     else if (place.table === undefined && (found.type === "gap" || found.values.length === 8)) this.#addGap(place);

@@ -19,7 +19,7 @@ import { type RunStep, rebuild } from "./rebuild.ts";
 import { beginSwap, finishSwap, type Plan, unfinishedSwap, writeFlushed } from "./swap.ts";
 import { Workbench } from "./workbench.ts";
 
-export const LOSS_LIST = "lost.jsonl";
+const LOSS_LIST = "lost.jsonl";
 /** The scratch database and new checksums take up to this share of a database of tiny records. */
 const SCRATCH_SHARE = 0.75;
 const FORMAT_OFFSET = 60;
@@ -149,7 +149,8 @@ function refuseForeign({ identity: { diskId }, path }: DataDir, { pages }: Damag
   if (/^[0-9a-f]{16}$/.test(owner) && [...owner].filter((digit, at) => digit !== diskId[at]).length > 1)
     throw new QdfsError("DATA_DIR_UNUSABLE", `the node.db in ${path} belongs to disk ${owner}, not to disk ${diskId}`, { path });
   const format = pages.read(1).readUInt32BE(FORMAT_OFFSET);
-  const isPlausible = owner === diskId && format < 10_000 && format % 100 < 2 * NODE_MIGRATIONS.length;
+  const isPlausible =
+    owner === diskId && format < 10_000 && format % 100 >= NODE_MIGRATIONS.length && format % 100 < 2 * NODE_MIGRATIONS.length;
   if (isPlausible) refuseNewerFormat(join(path, "node.db"), format, NODE_MIGRATIONS.length);
 }
 

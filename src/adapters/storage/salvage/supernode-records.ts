@@ -48,7 +48,7 @@ export function* readCatalogue(
   bench: Workbench,
 ): Generator<void, undefined> {
   const { diskId, holds, followed } = disk;
-  for (const name of [CATALOGUE, OLD_CATALOGUE]) {
+  for (const name of [CATALOGUE, OLD_CATALOGUE, `${CATALOGUE}-damaged`]) {
     using database = new DamagedDatabase(superNode.file(name), superNode.key, SMALL_PAGE_BYTES);
     const countIn = (table: string): number =>
       Number(

@@ -6,6 +6,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
+import { QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { requireClaim } from "../claims/claim.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
@@ -41,7 +42,7 @@ export function writeFlushed(path: string, flags: "w" | "r+", write: (file: numb
 }
 
 /** Moves a file, if it exists. Between disks, the bad sectors of an original become zeros. */
-function move(from: string, to: string, prepare?: (copy: number) => void): void {
+function move(from: string, to: string, { isNew = false }: { readonly isNew?: boolean } = {}): void {
   if (!existsSync(from)) return;
   try {
     renameSync(from, to);
@@ -50,10 +51,11 @@ function move(from: string, to: string, prepare?: (copy: number) => void): void 
     if (systemCode(error) !== "EXDEV") throw error;
     using source = new FailingFile(from);
     writeFlushed(`${to}-partial`, "w", (copy) => {
-      prepare?.(copy);
+      if (isNew) copyPermissions(join(dirname(to), "identity.json"), copy);
       for (let at = 0; at < source.sizeBytes; at += MIB)
         writeFileSync(copy, source.read(at, Math.min(MIB, source.sizeBytes - at)));
     });
+    if (isNew && source.badSectors.size > 0) throw new QdfsError("DATA_DIR_UNUSABLE", `disk error at ${from}`, { path: from });
     renameSync(`${to}-partial`, to);
     syncDirectoryNow(dirname(to));
     rmSync(from);
@@ -95,6 +97,6 @@ export function finishSwap(dataDir: string, { work, original, losses, unknown }:
     if (existsSync(join(directory, CATALOGUE))) deleteDatabase(join(directory, OLD_CATALOGUE));
     for (const suffix of ["", "-wal"]) move(join(directory, CATALOGUE + suffix), join(directory, OLD_CATALOGUE + suffix));
   }
-  move(join(work, "node.db"), join(dataDir, "node.db"), (copy) => copyPermissions(join(dataDir, "identity.json"), copy));
+  move(join(work, "node.db"), join(dataDir, "node.db"), { isNew: true });
   rmSync(join(dataDir, SALVAGE_PLAN));
 }
