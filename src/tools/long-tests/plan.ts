@@ -20,7 +20,7 @@ function under(...folders: readonly string[]): Selection {
 export const PARTS: Readonly<Record<string, Selection>> = {
   simulator: under("verify"),
   machines: under("e2e/machines", "e2e/bad-year"),
-  faults: under("e2e/cluster", "e2e/disks"),
+  faults: under("e2e/cluster", "e2e/disks", "e2e/volumes"),
   releases: under("e2e/upgrades"),
   commands: under("e2e"),
   sdks: under("frontends/s3/sdks"),
@@ -60,7 +60,15 @@ export function isSearched(testFile: string): boolean {
 }
 
 const DEFAULT_RUN_MS: Readonly<Record<string, number>> = JSON.parse(read(TIMINGS)).files;
-const isAmongSlowest = under("install", "e2e/bad-year", "frontends/s3/sdks", "frontends/s3/applications", "power", "verify/sim");
+const isAmongSlowest = under(
+  "install",
+  "e2e/bad-year",
+  "e2e/volumes",
+  "frontends/s3/sdks",
+  "frontends/s3/applications",
+  "power",
+  "verify/sim",
+);
 
 /** A guess at the duration of a file that has never run in this checkout. It only decides the order. */
 export function guessedMs(file: string): number {
@@ -81,6 +89,8 @@ const NOWAIT = "a temporary directory that supports RWF_NOWAIT";
 /** These tests need something that cannot be installed. Any other skipped test fails the run. */
 export const PERMITTED_SKIPS: readonly PermittedSkip[] = [
   { file: "test/e2e/disks/compression.test.ts", name: "Btrfs", needs: "Btrfs in the kernel, and btrfs-progs" },
+  { file: "test/e2e/volumes/nas.test.ts", name: "in guests", needs: "a machine on which User-Mode Linux boots" },
+  { file: "test/e2e/volumes/old-kernel.test.ts", name: "Linux 3.10", needs: "x64" },
   { file: "test/install/kubelet.test.ts", name: "under a real kubelet", needs: "cgroup v1" },
   { file: "test/frontends/mount/differential/differential.test.ts", name: "lies between two sizes", needs: "Linux 6.9" },
   { file: "test/frontends/s3/import/import-faults.test.ts", name: "may have an IPv6 address", needs: "IPv6" },
