@@ -2,8 +2,8 @@
  * Reads all rows that are left in a damaged database. It follows each b-tree from its root, and then reads the *detached* pages,
  * which are neither free nor reachable. Free pages hold deleted rows, so they must not be read.
  *
- * Each page is parsed once as part of a tree, and once as part of a long row, so a scan ends whatever the pages hold. It needs one
- * byte of memory for each page.
+ * Each page is parsed once as part of a tree, and once as part of a long row, so a scan ends whatever the pages hold. It needs
+ * one byte of memory for each page.
  */
 import { type Cell, cellAt, parsePage, TABLE_INTERIOR, TABLE_LEAF, type TreePage, type Value, valuesOf } from "./cells.ts";
 import type { Pages } from "./pages.ts";
