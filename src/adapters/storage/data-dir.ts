@@ -33,6 +33,7 @@ import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, write
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
+import { volumeOf } from "./files/volume.ts";
 import { adviseOnDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
 import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
@@ -303,8 +304,12 @@ export function isInUse(path: string): boolean {
   }
 }
 
-/** Runs `work` while no server can use the data directory. @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE */
-export function withLock<Result>(path: string, work: () => Result): Result {
+/**
+ * Runs `work`, which opens a database, under the directory's claim. On a local disk, the database's own lock is enough.
+ * @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE
+ */
+export function withClaim<Result>(path: string, work: () => Result): Result {
+  if (volumeOf(path).kind === "local") return work();
   const { undo } = lock(path);
   try {
     return work();

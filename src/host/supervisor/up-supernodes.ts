@@ -59,7 +59,7 @@ export async function upSuperNodes(wanted: WantedSuperNodes): Promise<UpSuperNod
 
 /** Reads the maps of the SuperNodes, which must not be running. */
 export async function storedSuperNodes(dataDir: string, keyFiles: KeyFiles | undefined): Promise<readonly StoredSuperNode[]> {
-  const [{ keyOf, withLock }, { readIdentity }, { mapInDirectory }] = await Promise.all([
+  const [{ keyOf, withClaim }, { readIdentity }, { mapInDirectory }] = await Promise.all([
     import("../../adapters/storage/data-dir.ts"),
     import("../../adapters/storage/files/identity.ts"),
     import("../../adapters/storage/supernode/map-repair.ts"),
@@ -68,7 +68,7 @@ export async function storedSuperNodes(dataDir: string, keyFiles: KeyFiles | und
     const path = join(dataDir, directory);
     const identity = readIdentity(path);
     if (identity === undefined) return [];
-    const map = withLock(path, () => mapInDirectory(path, keyOf(path, keyFiles)));
+    const map = withClaim(path, () => mapInDirectory(path, keyOf(path, keyFiles)));
     return map === undefined ? [] : [{ directory, diskId: identity.diskId, map }];
   });
 }

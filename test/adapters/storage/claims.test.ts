@@ -1,13 +1,23 @@
-import { describe, expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { describe, expect, spyOn, test } from "bun:test";
+import { existsSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseMountTable } from "../../../src/adapters/runtime/mount-table.ts";
-import { localLocksWarning } from "../../../src/adapters/storage/claims/claim.ts";
-import { CLAIM_FILE, ClaimFile, type ClaimStore } from "../../../src/adapters/storage/claims/claim-file.ts";
-import { acquire, CLAIM_VALID_MS, CLAIM_WAIT_MS, defend, release } from "../../../src/adapters/storage/claims/claim-protocol.ts";
+import { claimDirectory, localLocksWarning } from "../../../src/adapters/storage/claims/claim.ts";
+import { CLAIM_FILE, ClaimFile } from "../../../src/adapters/storage/claims/claim-file.ts";
+import {
+  acquire,
+  CLAIM_VALID_MS,
+  CLAIM_WAIT_MS,
+  type ClaimStore,
+  defend,
+  release,
+} from "../../../src/adapters/storage/claims/claim-protocol.ts";
+import { isInUse, LOCK, withClaim } from "../../../src/adapters/storage/data-dir.ts";
 import { volumeIn } from "../../../src/adapters/storage/files/volume.ts";
 import { scratch } from "../../support/harness.ts";
 import { guardedProcess } from "./guarded-process.ts";
+
+const FUSE = { type: "fuse", mountPoint: "/", options: [], kind: "fuse" } as const;
 
 /** A claim file in memory, and a clock that only sleeps advance. */
 class Share implements ClaimStore {
@@ -111,6 +121,42 @@ describe("a process", () => {
       expect(files()).toEqual(before);
     },
   );
+
+  test.concurrent.each([
+    ["audit", "audit/000000000001.ndjson"],
+    ["reserve", "reserve"],
+    ["note", "note"],
+    ["fingerprint", "place"],
+  ])("that has lost its claim writes no %s file", async (command, name) => {
+    using directory = scratch();
+    await using owner = guardedProcess(directory.path, "claim");
+    expect(await owner.ask("count")).toBe("0");
+    using file = new ClaimFile({ directory: directory.path, isDirect: false });
+    file.write("owner", "other");
+    await Bun.sleep(CLAIM_VALID_MS);
+    await owner.ask(command);
+    await owner.ended;
+    expect(existsSync(join(directory.path, name))).toBe(false);
+  });
+
+  test("that seizes a claim replaces the databases with copies, but keeps links", () => {
+    using directory = scratch();
+    const at = (name: string): string => join(directory.path, name);
+    for (const name of [LOCK, "map.db", "elsewhere"]) writeFileSync(at(name), "content");
+    symlinkSync("elsewhere", at("catalogue.db"));
+    const { ino } = statSync(at("map.db"));
+    using file = new ClaimFile({ directory: directory.path, isDirect: false }, true);
+    file.write("owner", "other");
+    using _noWait = spyOn(Bun, "sleepSync").mockImplementation(() => undefined);
+    claimDirectory(directory.path, at(LOCK), FUSE)();
+    expect(statSync(at("map.db")).ino).not.toBe(ino);
+    expect([readFileSync(at("map.db"), "utf8"), readlinkSync(at("catalogue.db"))]).toEqual(["content", "elsewhere"]);
+  });
+
+  test("that reads a map on a local disk does not lock a starting server out", () => {
+    using directory = scratch();
+    expect(withClaim(directory.path, () => isInUse(directory.path))).toBe(false);
+  });
 
   test("on a local disk makes no claim", async () => {
     using directory = scratch();

@@ -3,6 +3,9 @@
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { claimDirectory } from "../../../src/adapters/storage/claims/claim.ts";
 import { LOCK, openDataDir } from "../../../src/adapters/storage/data-dir.ts";
+import { DiskAuditFiles } from "../../../src/adapters/storage/files/audit-files.ts";
+import { fillReserve } from "../../../src/adapters/storage/files/reserve.ts";
+import { replaceSmallFile } from "../../../src/adapters/storage/files/small-file.ts";
 import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { messageOf } from "../../../src/core/base/errors.ts";
 
@@ -26,6 +29,10 @@ async function run(directory: string, options: readonly string[]): Promise<void>
       insert();
       if (synchronous === "NORMAL") database.syncNow();
     },
+    audit: () => DiskAuditFiles.open(directory, 1_000_000).append(Buffer.from("line\n")),
+    reserve: () => fillReserve(directory, 4_096),
+    note: () => replaceSmallFile(directory, "note", "text", 0o600),
+    fingerprint: () => dataDir.saveFingerprint(),
     checkpoint: () => database.settleLog(),
     count: () => database.prepare("SELECT count(*) FROM t").row()?.[0],
     block: () => Bun.sleepSync(600_000),

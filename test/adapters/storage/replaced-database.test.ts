@@ -1,5 +1,15 @@
 import { expect, test } from "bun:test";
-import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { watchReplacementNotes } from "../../../src/adapters/storage/sqlite/replaced-database.ts";
 import { POSSIBLE_LOSS } from "../../../src/core/cluster/health/replaced-database.ts";
@@ -36,6 +46,17 @@ test("if the open files cannot be saved, a possible loss is reported", async () 
   rmSync(join(directory.path, "node.db-wal"));
   expect(await server.ask("put")).toContain(POSSIBLE_LOSS);
   expect(watchReplacementNotes(directory.path)().join()).toContain(POSSIBLE_LOSS);
+});
+
+test("a second move keeps the files that the first one could not put back", async () => {
+  using directory = scratch();
+  await using server = guardedProcess(directory.path);
+  expect(await server.ask("put")).toBe("ok");
+  for (const suffix of ["", "-wal"]) writeFileSync(join(directory.path, `node.db-saved${suffix}`), `only copy${suffix}`);
+  rmSync(join(directory.path, "node.db-wal"));
+  expect(await server.ask("put")).toContain("has saved both");
+  for (const suffix of ["", "-wal"])
+    expect(readFileSync(join(directory.path, `node.db-saved-earlier${suffix}`), "utf8")).toBe(`only copy${suffix}`);
 });
 
 test("new times of the open files stop nothing", async () => {

@@ -9,6 +9,9 @@ export const WRITE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a newcomer ignores the answer of a directory's owner", " || seen.answer === name", ""],
     ["a newcomer writes at once after a race for a directory", "if (hasRaced) sleep(RACE_WAIT_MS);", ""],
   ]),
+  ...disabledGuards("src/adapters/storage/files/small-file.ts", CLAIMS, [
+    ["a small file is replaced after the claim was lost", "requireClaim(directory);", ""],
+  ]),
   ...disabledGuards(WRITE_GUARD, CLAIMS, [
     ["a database is closed after its claim was lost", " && succeeds(() => requireClaim(this.#directory, 0))", ""],
   ]),

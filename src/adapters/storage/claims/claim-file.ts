@@ -7,20 +7,12 @@ import { join } from "node:path";
 import { dropCachedPages } from "../files/file-copy.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
+import type { ClaimField, ClaimFields, ClaimStore } from "./claim-protocol.ts";
 
 export const CLAIM_FILE = "claim";
 
 const FIELDS = ["owner", "answer", "request"] as const;
 const FIELD_BYTES = 4096;
-
-export type ClaimField = (typeof FIELDS)[number];
-export type ClaimFields = Readonly<Record<ClaimField, string>>;
-
-/** Reads and writes reach the volume before they return. */
-export interface ClaimStore {
-  read(): ClaimFields;
-  write(field: ClaimField, text: string): void;
-}
 
 export interface ClaimLocation {
   readonly directory: string;

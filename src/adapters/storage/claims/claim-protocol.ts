@@ -5,7 +5,6 @@
  * answer, the newcomer writes its name into `owner`. An owner never writes that field again, so one that was paused cannot
  * take the claim back. Each side reads after it has written, so at least one of two racing processes sees the other.
  */
-import type { ClaimStore } from "./claim-file.ts";
 
 /** The owner may write for this long after it has begun a successful `defend`. */
 export const CLAIM_VALID_MS = 1_000;
@@ -16,6 +15,15 @@ export const CLAIM_WAIT_MS = 10_000;
 /** After a race, a newcomer waits this long, so that the other process has noticed its loss. */
 const RACE_WAIT_MS = CLAIM_WAIT_MS / 2;
 const POLL_MS = 250;
+
+export type ClaimField = "owner" | "answer" | "request";
+export type ClaimFields = Readonly<Record<ClaimField, string>>;
+
+/** Reads and writes reach the volume before they return. */
+export interface ClaimStore {
+  read(): ClaimFields;
+  write(field: ClaimField, text: string): void;
+}
 
 export interface Newcomer {
   /** No other process ever has this name. */
@@ -30,11 +38,16 @@ export type ClaimOutcome = { readonly kind: "free" | "seized" } | { readonly kin
 
 const releaseOf = (name: string): string => `released ${name}`;
 
+/** Undefined if the directory was never claimed, or has been released. */
+export function holderIn({ owner, answer }: ClaimFields): string | undefined {
+  return owner === "" || answer === releaseOf(owner) ? undefined : owner;
+}
+
 export function acquire(store: ClaimStore, { name, hasEnded, sleep }: Newcomer): ClaimOutcome {
   store.write("request", name);
   let seen = store.read();
   const former = seen.owner;
-  const isFree = (): boolean => former === "" || seen.answer === releaseOf(former) || hasEnded(former);
+  const isFree = (): boolean => holderIn(seen) === undefined || hasEnded(former);
   // Only the sleeps count as waiting, because the owner cannot answer while the volume stalls.
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     if (seen.owner !== former || seen.answer === name) return { kind: "refused", by: seen.owner };

@@ -1,6 +1,6 @@
-/** The claims that this process holds on data directories (claim-protocol.ts). Directories on local disks need none. */
+/** Takes and keeps claims on data directories (claim-protocol.ts). Directories on local disks need none. */
 import { randomBytes } from "node:crypto";
-import { readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { adviseOnLock } from "../../../core/base/container-advice.ts";
@@ -13,16 +13,15 @@ import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { fingerprintOf } from "../files/fingerprint.ts";
 import { type Volume, volumeOf } from "../files/volume.ts";
 import { CLAIM_FILE, ClaimFile, type ClaimLocation } from "./claim-file.ts";
-import { acquire, CLAIM_VALID_MS, defend, release } from "./claim-protocol.ts";
+import { acquire, CLAIM_VALID_MS, defend, holderIn, release } from "./claim-protocol.ts";
 import type { ClaimWatch } from "./claim-worker.ts";
+import { heldClaims, requireClaim } from "./held-claims.ts";
 
 /** In the executable, only entry points keep their folders. This file is at the root there. */
 const WORKER = import.meta.url.endsWith("/claims/claim.ts") ? "./claim-worker.ts" : "./adapters/storage/claims/claim-worker.ts";
 /** Copying a larger file would delay the start after a crash too much. */
 const FENCED_BYTES_MAX = 256 * MIB;
 const LOCAL_LOCK_OPTIONS = ["nolock", "local_lock=all", "local_lock=posix", "nobrl"];
-
-const claims = new Map<string, Claim>();
 
 /**
  * Claims a directory, which can block for some seconds. The caller has locked the file `lock`. Returns the function that releases
@@ -45,7 +44,7 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
     throw new QdfsError("DATA_DIR_LOCKED", message, { path, hint: adviseOnLock() });
   }
   const claim = new Claim(location, name);
-  claims.set(directory, claim);
+  heldClaims.set(directory, claim);
   try {
     if (outcome.kind === "seized") fenceDatabases(directory);
     syncDirectoryNow(directory); // opening a directory also makes NFS check the names that it has cached
@@ -57,11 +56,18 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
 }
 
 /**
- * Call this before a write to a data directory, and again before the write is acknowledged. A lost claim ends the process.
- * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
+ * Whether some of these directories are claimed through another mount, and none through this one. A supervisor holds no claim
+ * itself, and learns from this that its servers have lost theirs. The other process may have ended since.
  */
-export function requireClaim(directory: string, ageMsMax: number = CLAIM_VALID_MS): void {
-  if (claims.size > 0) claims.get(resolve(directory))?.require(ageMsMax);
+export function areClaimedElsewhere(directories: readonly string[]): boolean {
+  const areOwn = directories
+    .filter((directory) => existsSync(join(directory, CLAIM_FILE)))
+    .flatMap((directory) => {
+      using file = new ClaimFile({ directory, isDirect: false });
+      const bootAndDevice = fingerprintOf(join(directory, CLAIM_FILE))?.split(" ", 2).join(" ") ?? "unknown";
+      return holderIn(file.read())?.concat(" ").includes(` ${bootAndDevice} `) ?? [];
+    });
+  return areOwn.length > 0 && !areOwn.includes(true);
 }
 
 /** The warning for a volume that is mounted with locks which other machines do not see. */
@@ -127,7 +133,7 @@ class Claim {
     Atomics.store(released, 0, 1);
     Atomics.notify(released, 0);
     if (this.#loss !== undefined) return;
-    claims.delete(directory);
+    heldClaims.delete(directory);
     // After a failure, the next start waits as it does after a crash.
     unlessFailing(() => {
       using file = new ClaimFile(this.#watch);
@@ -149,7 +155,9 @@ function fenceDatabases(directory: string): void {
   for (const name of readdirSync(directory).filter((one) => /(?<!^lock)\.db(-wal)?$/.test(one))) {
     const path = join(directory, name);
     unlessFailing(() => {
-      if (statSync(path).size > FENCED_BYTES_MAX) return;
+      const stats = lstatSync(path);
+      // The log of a linked database is beside the link's target, so a copy here would lack it.
+      if (!stats.isFile() || stats.size > FENCED_BYTES_MAX) return;
       copyDurably(path, copy);
       requireClaim(directory);
       renameSync(copy, path);

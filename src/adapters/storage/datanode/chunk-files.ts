@@ -40,7 +40,7 @@ import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import type { FileSystemUse } from "../../../core/wire/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { clearDirectory } from "../files/clear-directory.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";

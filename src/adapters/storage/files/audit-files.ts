@@ -25,6 +25,7 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { AUDIT_DEFAULTS } from "../../../core/limits.ts";
 import type { AuditFiles, Runtime } from "../../../core/ports.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
 import { withReserve } from "./reserve.ts";
@@ -133,6 +134,7 @@ export class DiskAuditFiles implements AuditFiles {
     const bytes = this.#key === undefined ? text : sealedLines(this.#key, SEALED_AS, text);
     let written = 0;
     try {
+      requireClaim(dirname(this.#directory));
       this.#descriptor ??= this.#begin();
       while (written < bytes.length) written += writeSync(this.#descriptor, bytes, written);
       const file = this.#files.at(-1);
@@ -202,6 +204,7 @@ export class DiskAuditFiles implements AuditFiles {
       (_, index) => (this.#files[index + 1]?.firstBatch ?? Number.POSITIVE_INFINITY) <= upTo + 1,
     );
     try {
+      requireClaim(dirname(this.#directory));
       for (const { firstBatch } of removed) rmSync(this.#pathOf(firstBatch), { force: true });
     } catch (error) {
       throw fileFailure(error, this.#directory);

@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { requireClaim } from "../claims/held-claims.ts";
 import { systemCode } from "./file-failure.ts";
 
 /** Holds `boot device inode birth` of the lock file. It is not flushed, because the boot ID changes after a power loss anyway. */
@@ -25,6 +26,7 @@ export function wasCopied(directory: string, lock: string): boolean {
 
 /** Stores the directory's fingerprint. Call this only after admission: until then, another process may act for the disk. */
 export function saveFingerprint(directory: string, lock: string): void {
+  requireClaim(directory);
   writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");
 }
 

@@ -12,6 +12,7 @@ import { codeOf } from "../../../core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { diskSpace } from "./disk-space.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
 import { watchDisk } from "./same-disk.ts";
@@ -47,6 +48,7 @@ export function fillReserve(directory: string, sizeBytes: number): void {
   try {
     const missingBytes = sizeBytes - heldBytes(statSync(path, { throwIfNoEntry: false }));
     if (missingBytes <= 0 || diskSpace(directory).freeBytes - missingBytes < LEFT_FREE_BYTES) return;
+    requireClaim(directory);
     const file = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_NOFOLLOW, 0o600);
     try {
       allocate(file, sizeBytes);

@@ -11,6 +11,7 @@ import * as v from "valibot";
 import type { ServerKeys } from "../../../core/access/keys.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { systemCode } from "./file-failure.ts";
 import { withReserve } from "./reserve.ts";
 import type { SealingKey } from "./sealing-key.ts";
@@ -38,6 +39,7 @@ export function readFormerKeys(dir: SecretsDir): ServerKeys | undefined {
 }
 
 export function removeFormerKeys({ path }: SecretsDir): void {
+  requireClaim(path);
   rmSync(join(path, FORMER_FILE), { force: true });
 }
 

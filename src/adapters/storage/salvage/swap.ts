@@ -8,7 +8,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";

@@ -5,7 +5,7 @@
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { copyOpenFile } from "../files/file-copy.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import type { Volume } from "../files/volume.ts";

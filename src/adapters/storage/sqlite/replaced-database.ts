@@ -2,11 +2,11 @@
  * Saves a database and its log from their descriptors, after another program has replaced or deleted one of them. That program's
  * copies may lack acknowledged writes. The file `DATABASE-replaced.txt` describes the event for `qdfs doctor`.
  */
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { POSSIBLE_LOSS, REPLACED_DATABASE } from "../../../core/cluster/health/replaced-database.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
@@ -39,11 +39,18 @@ export function saveReplacedDatabase(database: ReplacedDatabase): string {
   };
   note(`${POSSIBLE_LOSS}, because the server ended while it saved the open files`);
   const failure = failureOf(() => {
+    keepEarlierCopy(`${path}-saved`);
     makeCheckedCopy(database, `${path}-saved`);
     putInPlace(database, `${path}-saved`);
   });
   if (failure === undefined) return note("The server has saved both, and nothing is lost");
   return note(`${POSSIBLE_LOSS}, because the open files could not be saved (${messageOf(failure)})`);
+}
+
+/** A copy that was never put in place may hold the only record of some writes. The first one stays, like the note of its loss. */
+function keepEarlierCopy(saved: string): void {
+  if (!statSync(saved, { throwIfNoEntry: false })?.isFile() || existsSync(`${saved}-earlier`)) return;
+  for (const suffix of ["-wal", ""]) if (existsSync(saved + suffix)) renameSync(saved + suffix, `${saved}-earlier${suffix}`);
 }
 
 function makeCheckedCopy({ file, log, loggedBytes, inspect }: ReplacedDatabase, saved: string): void {

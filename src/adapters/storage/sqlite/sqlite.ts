@@ -14,7 +14,7 @@ import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";

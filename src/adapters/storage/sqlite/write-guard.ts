@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { tryLoadLibc } from "../../runtime/libc.ts";
 import { endProcess } from "../../runtime/runtime.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { fileFailure } from "../files/file-failure.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
 import { volumeOf } from "../files/volume.ts";

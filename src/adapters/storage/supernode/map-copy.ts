@@ -9,6 +9,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../../core/wire/messages.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
@@ -49,6 +50,7 @@ export function writeMapCopy(directory: string, key: SealingKey | undefined, { m
 
 function deleteMapCopy(directory: string): void {
   try {
+    requireClaim(directory);
     rmSync(join(directory, MAP_COPY), { force: true });
     syncDirectoryNow(directory);
   } catch (error) {

@@ -1,7 +1,8 @@
 /** Finds out what the listed directories of this machine hold. These calls can block, so disk-helper.ts makes them. */
 import { accessSync, constants, existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { keyOf, withLock } from "../../../adapters/storage/data-dir.ts";
+import { areClaimedElsewhere } from "../../../adapters/storage/claims/claim.ts";
+import { keyOf, withClaim } from "../../../adapters/storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../../adapters/storage/files/identity.ts";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
 import { withReserve } from "../../../adapters/storage/files/reserve.ts";
@@ -67,6 +68,8 @@ export interface DirectoryCall {
   readonly record?: MachineRecord | undefined;
   /** Whether a directory without any files of the machine gets the record, too. */
   readonly evenIfEmpty?: boolean;
+  /** Whether the machine has started its servers. It then stores no record where another machine holds their claims. */
+  readonly isServing?: boolean;
 }
 
 export function hasData({ dataNodes, superNode }: Directory): boolean {
@@ -118,11 +121,13 @@ export function unlessForeign(directory: Directory, own: MachineRecord): Directo
 }
 
 /** Inspects a directory. It gets the record only if it is usable and the machine's own at this moment. */
-export function visitDirectory({ path, keyFiles, record, evenIfEmpty }: DirectoryCall): Directory {
+export function visitDirectory({ path, keyFiles, record, evenIfEmpty, isServing }: DirectoryCall): Directory {
   const directory = inspectDirectory(path, keyFiles);
   if (record === undefined || unlessForeign(directory, record).failure !== undefined) return directory;
   if (!evenIfEmpty && !hasData(directory) && directory.record === undefined) return directory;
   try {
+    const servers = [directory.superNode, ...directory.further, ...directory.dataNodes].map((server) => server.path);
+    if (isServing && directory.isRemote && areClaimedElsewhere(servers)) return directory;
     // On a full disk, the record gets its space from the reserve of a DataNode.
     withReserve(directory.dataNodes[0]?.path ?? directory.root, () => writeMachineRecord(directory.root, record, keyFiles));
     return { ...directory, record };
@@ -187,7 +192,7 @@ function namesIn(path: string): readonly string[] {
 
 /** The map in a SuperNode's directory. No SuperNode may be running there. */
 export function storedMapOf({ path, identity }: ServerDirectory, keyFiles: KeyFiles | undefined): ClusterMap | undefined {
-  return identity && withLock(path, () => mapInDirectory(path, keyOf(path, keyFiles)));
+  return identity && withClaim(path, () => mapInDirectory(path, keyOf(path, keyFiles)));
 }
 
 function identityIn(path: string, keyFiles: KeyFiles | undefined): Identity | undefined {

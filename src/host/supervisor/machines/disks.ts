@@ -54,7 +54,7 @@ export class Disks {
   }
 
   /** Inspects a directory after the calls that are under way there, and stores the record that `recordNow` then returns. */
-  async visit(path: string, recordNow?: () => Pick<DirectoryCall, "record" | "evenIfEmpty">): Promise<void> {
+  async visit(path: string, recordNow?: () => Omit<DirectoryCall, "path" | "keyFiles">): Promise<void> {
     while (this.isBusy(path)) {
       if (this.#hungOn.has(path)) return;
       await this.#calls.get(path);

@@ -32,6 +32,8 @@ export class MachineState {
   #directories: readonly Directory[];
   #remoteWatchedMs = performance.now();
   #watchedMs = performance.now();
+  /** Only the loop that starts the servers calls `inspect`. */
+  #isServing = false;
 
   private constructor(record: MachineRecord, disks: Disks) {
     this.#disks = disks;
@@ -64,6 +66,7 @@ export class MachineState {
 
   /** Takes over the results of earlier inspections, and begins new ones: of the chosen directories, and now and then of all. */
   inspect(isChosen: (directory: Directory) => boolean): void {
+    this.#isServing = true;
     this.#adopt();
     const isAll = performance.now() - this.#watchedMs >= WATCH_MS;
     if (isAll) this.#watchedMs = performance.now();
@@ -117,7 +120,11 @@ export class MachineState {
   }
 
   #store(path: string): Promise<void> {
-    return this.#disks.visit(path, () => ({ record: this.#record, evenIfEmpty: !this.#seen().some(hasData) }));
+    return this.#disks.visit(path, () => ({
+      record: this.#record,
+      evenIfEmpty: !this.#seen().some(hasData),
+      isServing: this.#isServing,
+    }));
   }
 
   #seen(): readonly Directory[] {
