@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, chownSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { bucketDirectories } from "../../src/cli/serve/minio-settings.ts";
 import { initBackup } from "../../src/host/backup/save/init.ts";
 import { DirectoryTarget } from "../../src/host/backup/target/directory-target.ts";
@@ -12,11 +13,11 @@ import { Pace } from "../../src/host/minio/pace.ts";
 import { MoveProgress } from "../../src/host/minio/progress.ts";
 import { MinioVolume } from "../../src/host/minio/volume.ts";
 import { walkDrives } from "../../src/host/minio/walk.ts";
+import { findSetAside, moveSuperNode, setAside } from "../../src/host/supervisor/machines/supernode-directory.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
 import { useLightClusters } from "../support/light-clusters.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { hashesIn, MinioWriter } from "./minio/writer.ts";
-import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 
 useLightClusters();
 
@@ -108,4 +109,17 @@ test("a backup begins beside a NAS's folders but not beside other files, and lis
   await initBackup(s3.client, runtime, target, undefined);
   addFiles(share, ["packs/a", "packs/@eaDir/a@SynoEAStream", "packs/.DS_Store"]);
   expect(await Array.fromAsync(target.list("packs/"), ({ name }) => name)).toEqual(["packs/a"]);
+});
+
+test.if(process.geteuid?.() === 0)("a SuperNode moves to another disk although its directory has a closed index", async () => {
+  const root = addFiles(newDir(), ["old/identity.json", "old/@eaDir/index"]);
+  const [from, to] = ["old", "new"].map((name) => ({ path: join(root, name), place: name, identity: undefined }));
+  chmodSync(dirname(root), 0o755);
+  chmodSync(join(from.path, "@eaDir"), 0o700);
+  for (const path of [root, from.path]) chownSync(path, NOBODY, NOBODY);
+  process.seteuid(NOBODY);
+  await moveSuperNode(from, to).finally(() => process.seteuid(0));
+  expect([readdirSync(to.path), await findSetAside({ root })]).toEqual([["identity.json"], undefined]);
+  const aside = await setAside({ ...to, identity: { diskId: "1" } });
+  expect(await findSetAside({ root })).toBe(aside);
 });

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
+import { VOLUME_ENTRY_NAMES } from "../../src/core/base/volume-entries.ts";
 import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run, runCommand } from "../../src/tools/run-command.ts";
@@ -20,6 +21,26 @@ test.if(isLinux)("claim-volume runs no program from its caller's PATH", async ()
   const env = { PATH: `${dir.path}:/usr/bin:/bin` };
   const { exit } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/claim-volume"), dir.path], { env });
   expect([exit, existsSync(join(dir.path, "was-run"))]).toEqual([0, false]);
+});
+
+test.if(isLinux && process.getuid() === 0 && LONG)("claim-volume takes a share that holds only a NAS's own files", () => {
+  using dir = scratch();
+  const add = (folder: string): void => {
+    mkdirSync(join(dir.path, "data", folder), { recursive: true });
+    writeFileSync(join(dir.path, "data", folder, "file"), "content");
+  };
+  for (const name of VOLUME_ENTRY_NAMES.difference(new Set(["lost+found", ".gitkeep", ".keep"]))) add(name);
+  writeFileSync(join(dir.path, "passwd"), "qdfs:x:1000:1000::/:/bin/sh\n");
+  writeFileSync(join(dir.path, "group"), "qdfs:x:1000:\n");
+  const mounts = "mount --bind passwd /etc/passwd && mount --bind group /etc/group && mount --bind data data";
+  const script = `${mounts} && SUDO_UID=1000 SUDO_GID=1000 bash "$0" data; echo $? $(find data ! -gid 0)`;
+  const claim = () => run(["unshare", "-m", "sh", "-c", script, join(ROOT, "deploy/image/claim-volume")], dir.path).trim();
+  for (const folder of ["photos", "lost+found", "photos/@eaDir"]) {
+    add(folder);
+    expect(claim()).toBe("1");
+    rmSync(join(dir.path, "data", folder.split("/")[0]), { recursive: true });
+  }
+  expect(claim()).toBe("0 data");
 });
 
 test.if(isLinux && process.getuid() === 0 && LONG)(

@@ -141,7 +141,7 @@ securityContext:
 
 {{/*
 A server cannot answer while its volume stalls, and a restart would not help. So it fails this probe only if the volume answers.
-Takes the server's HTTPS port.
+The value `env` can make a server listen on its pod's address alone. Takes the server's HTTPS port.
 */}}
 {{- define "qdfs.liveness" -}}
 livenessProbe:
@@ -150,7 +150,8 @@ livenessProbe:
       - bash
       - -c
       - >-
-        curl -fsSk --noproxy '*' -m 10 https://localhost:{{ . }}/healthz ||
+        case $QDFS_HOST in '' | 0.0.0.0 | ::) host=localhost ;; *:*) host="[$QDFS_HOST]" ;; *) host=$QDFS_HOST ;; esac;
+        curl -fsSk --noproxy '*' -m 10 https://"$host":{{ . }}/healthz ||
         { timeout -s KILL 3 stat -f /data >/dev/null 2>&1; [ $? = 137 ]; }
   periodSeconds: 10
   timeoutSeconds: 20

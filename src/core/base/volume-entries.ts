@@ -3,7 +3,8 @@
  * chooses all names. Never apply this list to users' files or to the keys of objects.
  */
 
-const NAMES: ReadonlySet<string> = new Set([
+/** deploy/image/claim-volume repeats these names, and a test compares the two. */
+export const VOLUME_ENTRY_NAMES: ReadonlySet<string> = new Set([
   ...["lost+found", ".snapshot", "~snapshot", ".snapshots", ".snap", ".zfs", "aquota.user", "aquota.group"],
   // Synology
   ...["@eaDir", "#recycle", "#snapshot", "@tmp", "@sharebin", ".SynologyWorkingDirectory"],
@@ -22,5 +23,5 @@ const NAMES: ReadonlySet<string> = new Set([
 const PATTERN = /^\.(@__\w+|Trash-\d+|(nfs|fuse_hidden)[0-9a-f]{16,})$/;
 
 export function isVolumeEntry(name: string): boolean {
-  return NAMES.has(name) || PATTERN.test(name);
+  return VOLUME_ENTRY_NAMES.has(name) || PATTERN.test(name);
 }

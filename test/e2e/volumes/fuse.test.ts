@@ -1,37 +1,14 @@
 /** A store on FUSE file systems that lack something which local disks have. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
-import { run, runCommand } from "../../../src/tools/run-command.ts";
+import { readdirSync } from "node:fs";
+import { runCommand } from "../../../src/tools/run-command.ts";
 import { installDebian } from "../../frontends/s3/sdks/installing.ts";
-import { builtBinary, scratch, until } from "../../support/harness.ts";
+import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { Ledger } from "./ledger.ts";
-
-const CAN_MOUNT = process.getuid?.() === 0 && existsSync("/dev/fuse") && Bun.which("apt-get") !== null;
-if (LONG && !CAN_MOUNT) process.stderr.write("\n*** SKIPPED: FUSE volumes need root on Debian, and /dev/fuse\n");
-
-/** Mounts a new directory with a program that stays in the foreground. `data` is a path on that volume. */
-async function mounted(program: readonly string[]): Promise<{ readonly data: string } & AsyncDisposable> {
-  const directory = scratch();
-  const [source, point] = [join(directory.path, "source"), join(directory.path, "point")];
-  for (const path of [source, point]) mkdirSync(path);
-  const daemon = Bun.spawn([...program, source, point], { env: { PATH: process.env.PATH, HOME: directory.path } });
-  endWithThisProcess(daemon);
-  await until(() => statSync(point).dev !== statSync(source).dev, "the volume is mounted", 60_000);
-  return {
-    data: join(point, "data"),
-    [Symbol.asyncDispose]: async () => {
-      run(["umount", "--lazy", point]);
-      daemon.kill("SIGKILL");
-      await daemon.exited;
-      directory[Symbol.dispose]();
-    },
-  };
-}
+import { CAN_MOUNT, mounted } from "./mounted.ts";
 
 describe.if(LONG && CAN_MOUNT)("on a FUSE volume", () => {
   beforeAll(() => installDebian("fuse3", "mergerfs", "bindfs", "rclone"));

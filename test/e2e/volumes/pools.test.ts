@@ -1,42 +1,25 @@
 /** Movers and second servers on mergerfs. Two mounts of one folder share no locks, like two machines that mount with nolock. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { visitDirectory } from "../../../src/host/supervisor/machines/directories.ts";
+import { readMachineRecord } from "../../../src/host/supervisor/machines/machine-record.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
 import { guardedProcess, rowsIn } from "../../adapters/storage/guarded-process.ts";
 import { installDebian } from "../../frontends/s3/sdks/installing.ts";
-import { builtBinary, scratch, until } from "../../support/harness.ts";
+import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch } from "../../support/qdfs-server.ts";
-
-const CAN_MOUNT = process.getuid?.() === 0 && existsSync("/dev/fuse") && Bun.which("apt-get") !== null;
-if (LONG && !CAN_MOUNT) process.stderr.write("\n*** SKIPPED: pools need root on Debian, and /dev/fuse\n");
+import { CAN_MOUNT, mounted } from "./mounted.ts";
 
 /** Mounts the folders `cache` and `array` of `root`. New files go to the cache. */
-async function pool(root: string, name: string, options = "cache.files=partial") {
-  const [cache, array, point] = [join(root, "cache"), join(root, "array"), join(root, name)];
-  for (const path of [cache, array, point]) mkdirSync(path, { recursive: true });
-  const daemon = Bun.spawn([
-    "mergerfs",
-    "-f",
-    "-o",
-    `use_ino,minfreespace=1M,category.create=ff,${options}`,
-    `${cache}:${array}`,
-    point,
-  ]);
-  endWithThisProcess(daemon);
-  await until(() => statSync(point).dev !== statSync(root).dev, "the pool is mounted", 60_000);
+async function pool(root: string, options = "cache.files=partial") {
+  const [cache, array] = [join(root, "cache"), join(root, "array")];
+  for (const path of [cache, array]) mkdirSync(path, { recursive: true });
   return {
-    point,
-    data: join(point, "data"),
+    ...(await mounted(["mergerfs", "-f", "-o", `use_ino,minfreespace=1M,category.create=ff,${options}`], `${cache}:${array}`)),
     copyToArray: () => run(["cp", "-a", join(cache, "data"), array]),
     emptyCache: () => rmSync(join(cache, "data"), { recursive: true }),
-    [Symbol.asyncDispose]: async () => {
-      run(["umount", "--lazy", point]);
-      daemon.kill("SIGKILL");
-      await daemon.exited;
-    },
   };
 }
 
@@ -47,7 +30,7 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
     "with %s, writes between a mover's copy and its deletion are kept",
     async (options) => {
       using root = scratch();
-      await using volume = await pool(root.path, "pool", options);
+      await using volume = await pool(root.path, options);
       await using server = guardedProcess(volume.data);
       expect(await server.ask("put")).toBe("ok");
       volume.copyToArray();
@@ -61,7 +44,7 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
 
   test("inode numbers that merely change stop nothing", async () => {
     using root = scratch();
-    await using volume = await pool(root.path, "pool");
+    await using volume = await pool(root.path);
     await using server = guardedProcess(volume.data);
     const inodes = new Set<number>();
     for (const method of ["path-hash", "passthrough", "devino-hash32"]) {
@@ -74,8 +57,8 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
 
   test("a paused process loses its claim, and harms nothing when it wakes", async () => {
     using root = scratch();
-    await using first = await pool(root.path, "first");
-    await using second = await pool(root.path, "second");
+    await using first = await pool(root.path);
+    await using second = await pool(root.path);
     await using paused = guardedProcess(first.data);
     expect(await paused.ask("put")).toBe("ok");
     const logInode = () => statSync(join(root.path, "cache/data/node.db-wal")).ino;
@@ -91,10 +74,25 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
     expect(await rowsIn(first.data)).toBe(3);
   });
 
+  test("a machine stores no record while another one holds the claims of its servers", async () => {
+    using root = scratch();
+    await using own = await pool(root.path);
+    await using other = await pool(root.path);
+    const record = { clusterId: "c", name: "m", token: "t", machineKey: "k", slots: {}, copies: 1, isFounding: false };
+    const store = (path: string, revision: number) => {
+      visitDirectory({ path, keyFiles: undefined, record: { ...record, revision }, evenIfEmpty: true, isServing: true });
+      return readMachineRecord(join(root.path, "cache/data"), undefined)?.revision;
+    };
+    await using server = guardedProcess(join(own.data, "dn1"));
+    expect(await server.ask("put")).toBe("ok");
+    expect([store(own.data, 1), store(other.data, 2)]).toEqual([1, 1]);
+    expect([await server.ask("close"), store(other.data, 3)]).toEqual(["ok", 3]);
+  });
+
   test("a second server and offline commands are refused, and the doctor names the folders after a move", async () => {
     using root = scratch();
-    await using first = await pool(root.path, "first");
-    await using second = await pool(root.path, "second");
+    await using first = await pool(root.path);
+    await using second = await pool(root.path);
     {
       await using server = await launch(first.data);
       await server.ready;

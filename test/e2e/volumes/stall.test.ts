@@ -1,8 +1,7 @@
 /** A server on a volume that stops answering. A suspended mergerfs stands for a NAS that restarts. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
@@ -13,33 +12,12 @@ import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { freePorts } from "../typed.ts";
 import { Ledger } from "./ledger.ts";
-
-const CAN_MOUNT = process.getuid?.() === 0 && existsSync("/dev/fuse") && Bun.which("apt-get") !== null;
-if (LONG && !CAN_MOUNT) process.stderr.write("\n*** SKIPPED: FUSE volumes need root on Debian, and /dev/fuse\n");
+import { CAN_MOUNT, mounted } from "./mounted.ts";
 
 /** This is longer than the timeouts of requests and heartbeats. */
 const STALL_MS = 90_000;
 const IDLE_SECONDS = 60;
 const MERGERFS = ["mergerfs", "-f", "-o", "use_ino,minfreespace=1M,cache.files=partial"];
-
-async function mounted(program: readonly string[]) {
-  const directory = scratch();
-  const [source, point] = [join(directory.path, "source"), join(directory.path, "point")];
-  for (const path of [source, point]) mkdirSync(path);
-  const daemon = Bun.spawn([...program, source, point], { env: { PATH: process.env.PATH, HOME: directory.path } });
-  endWithThisProcess(daemon);
-  await until(() => statSync(point).dev !== statSync(source).dev, "the volume is mounted", 60_000);
-  return {
-    point,
-    daemon,
-    [Symbol.asyncDispose]: async () => {
-      run(["umount", "--lazy", point]);
-      daemon.kill("SIGKILL");
-      await daemon.exited;
-      directory[Symbol.dispose]();
-    },
-  };
-}
 
 function stall(daemon: Bun.Subprocess): Disposable {
   daemon.kill("SIGSTOP");
@@ -53,6 +31,11 @@ function requestsTo({ pid }: Bun.Subprocess): number {
 
 async function probe({ endpoint }: { endpoint: string }, name: "live" | "ready" | "cluster"): Promise<number> {
   return (await fetch(`${endpoint}/minio/health/${name}`, { signal: AbortSignal.timeout(20_000), keepalive: false })).status;
+}
+
+function livenessScript(port: number, volume: string): string {
+  const [template] = /case \$QDFS_HOST .*\n.*\n.*/.exec(readFileSync(join(ROOT, "deploy/helm/templates/_helpers.tpl"), "utf8"));
+  return template.replaceAll("\n", " ").replace("{{ . }}", String(port)).replace("/data", volume);
 }
 
 /** Uploads and downloads until it is disposed of. */
@@ -71,7 +54,7 @@ function transfer(s3: S3Caller, ledger: Ledger): AsyncDisposable {
 }
 
 describe.if(LONG && CAN_MOUNT)("on a volume that can stall", () => {
-  beforeAll(() => installDebian("fuse3", "mergerfs", "curl"));
+  beforeAll(() => installDebian("fuse3", "mergerfs", "curl", "openssl"));
 
   test.concurrent.each([[["a"]], [["a", "b"]]])(
     "a server with the directories %j is quiet, stays alive and resumes",
@@ -112,10 +95,21 @@ describe.if(LONG && CAN_MOUNT)("on a volume that can stall", () => {
     },
   );
 
+  test.each([
+    ["127.0.0.1", "0.0.0.0"],
+    ["127.0.0.2", "127.0.0.2"],
+  ])("the chart's liveness probe finds a server at %s with QDFS_HOST=%s", async (hostname, QDFS_HOST) => {
+    using directory = scratch();
+    run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pod -keyout key -out cert".split(" "), directory.path);
+    const [key, cert] = ["key", "cert"].map((name) => readFileSync(join(directory.path, name)));
+    using server = Bun.serve({ hostname, port: 0, tls: { key, cert }, fetch: () => new Response() });
+    const env = { PATH: process.env.PATH, QDFS_HOST };
+    expect((await runCommand("/bin/bash", ["-c", livenessScript(server.port, directory.path)], { env })).exit).toBe(0);
+  });
+
   test.concurrent("the chart's liveness probe spares a silent server only while its volume stalls", async () => {
     await using volume = await mounted(MERGERFS);
-    const [template] = /curl .*\n.*/.exec(readFileSync(join(ROOT, "deploy/helm/templates/_helpers.tpl"), "utf8"));
-    const script = template.replace("{{ . }}", String(await freePort())).replace("/data", volume.point);
+    const script = livenessScript(await freePort(), volume.point);
     expect((await runCommand("/bin/bash", ["-c", script])).exit).toBe(1);
     using _stalled = stall(volume.daemon);
     expect((await runCommand("/bin/bash", ["-c", script])).exit).toBe(0);

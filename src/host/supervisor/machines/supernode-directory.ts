@@ -1,7 +1,9 @@
 /** Moves the directory of a stopped SuperNode. The calls are asynchronous, so that a slow disk does not block the machine. */
 import { cp, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { clearDirectory } from "../../../adapters/storage/files/clear-directory.ts";
 import { assert } from "../../../core/base/errors.ts";
+import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
 import { asDataDirFailure, SUPER } from "../up-directory.ts";
 import type { Directory, ServerDirectory } from "./directories.ts";
 
@@ -18,8 +20,10 @@ export async function setAside({ path, identity }: ServerDirectory): Promise<str
 
 /** The directory of a removed SuperNode on this disk. A new one can take the cluster key from it. */
 export async function findSetAside({ root }: Directory): Promise<string | undefined> {
-  const name = (await readdir(root).catch(() => [])).find((one) => one.startsWith(REMOVED));
-  return name && join(root, name);
+  const namesIn = (path: string): Promise<string[]> => readdir(path).catch(() => []);
+  for (const name of await namesIn(root))
+    if (name.startsWith(REMOVED) && (await namesIn(join(root, name))).includes("identity.json")) return join(root, name);
+  return undefined;
 }
 
 /**
@@ -34,11 +38,11 @@ export async function moveSuperNode(from: ServerDirectory, to: ServerDirectory):
     if (to.identity !== undefined) await setAside(to);
     await rm(copy, { recursive: true, force: true });
     await mkdir(copy, { mode: (await stat(from.path)).mode });
-    await cp(from.path, copy, { recursive: true });
+    await cp(from.path, copy, { recursive: true, filter: (path) => !isVolumeEntry(basename(path)) });
     for (const name of [...(await readdir(copy, { recursive: true })), ""]) await flush(join(copy, name));
     const original = await setAside(from);
     await renameDurably(copy, to.path);
-    await rm(original, { recursive: true });
+    await rm(original, { recursive: true }).catch(() => clearDirectory(original)); // a NAS may protect its own folders
   } catch (error) {
     await rm(copy, { recursive: true, force: true }).catch(() => {});
     throw asDataDirFailure(error, to.path);
