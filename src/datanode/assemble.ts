@@ -82,6 +82,8 @@ export interface DataNodeParts {
   readonly audit?: AuditLog | undefined;
   /** Reports of databases that another program has replaced while they were open. */
   readonly replacementNotes?: (() => readonly string[]) | undefined;
+  /** Whether the volume refuses new files, whatever free space it reports. */
+  readonly refusesFiles?: ((writeCount: number) => boolean) | undefined;
   readonly callers?: RecentCallers | undefined;
   /** The addresses of clients that have connected without authenticating (access/anonymous-callers.ts). */
   readonly anonymousCallers?: (() => readonly string[]) | undefined;

@@ -52,6 +52,7 @@ export interface HousekeepingParts extends LostMarksParts {
   readonly ownHealth: OwnHealth;
   readonly audit?: AuditLog | undefined;
   readonly replacementNotes?: (() => readonly string[]) | undefined;
+  readonly refusesFiles?: ((writeCount: number) => boolean) | undefined;
   readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
@@ -153,7 +154,8 @@ export class Housekeeping {
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
     const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
-    alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN);
+    const refusesFiles = !isFull && this.#parts.refusesFiles?.(this.#parts.chunks.changes);
+    alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN, refusesFiles);
     this.#forecast.measured(this.#freeBytes, this.#parts.workers.maintenance.isAwake);
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();

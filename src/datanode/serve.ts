@@ -5,6 +5,7 @@ import { endProcess } from "../adapters/runtime/runtime.ts";
 import { localLocksWarning } from "../adapters/storage/claims/claim.ts";
 import { type DataDir, openDataDir, requireIdentity } from "../adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../adapters/storage/datanode/chunk-files.ts";
+import { watchNewFiles } from "../adapters/storage/datanode/new-file-probe.ts";
 import { SqliteNodeStore } from "../adapters/storage/datanode/node-store.ts";
 import { openAuditLog } from "../adapters/storage/files/audit-files.ts";
 import { diskSpace } from "../adapters/storage/files/disk-space.ts";
@@ -207,6 +208,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       stripesSpeed: options.stripesSpeed,
       audit,
       replacementNotes: watchReplacementNotes(dataDir.path),
+      refusesFiles: watchNewFiles(runtime.clock, dataDir.path),
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],
       onFatal: (error) => endProcess(withAdvice(error)),

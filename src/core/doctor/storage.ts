@@ -7,6 +7,7 @@ import { shortagesOf } from "../cluster/capacity/room.ts";
 import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { ALARM_KINDS, type AlarmKind, alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
+import { REFUSED_FILES, REFUSED_FILES_ADVICE, reportsRefusedFiles } from "../cluster/health/refused-files.ts";
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
@@ -66,6 +67,10 @@ function roomFinding(
     const what = `the disk of ${name} has run out of inodes: files above ${formatSize(policy.inlineLimitBytes)} are refused`;
     const count = `df -i   # on the machine of ${name}; the files of other programs may have taken them`;
     return [finding("disk-full", "critical", what, { examples, fix: [count, ...fix] })];
+  }
+  if (raised.some((one) => one.node === number && reportsRefusedFiles(one.alarm))) {
+    const what = `${name}: ${REFUSED_FILES}, so large files cannot be stored, and a restart can fail`;
+    return [finding("disk-full", "critical", what, { examples: [space, REFUSED_FILES_ADVICE], fix })];
   }
   const refuses = raised.some((one) => one.node === number && one.alarm.kind === "disk-full");
   if (refuses || freeBytes < FREE_BYTES_MIN) {
@@ -131,7 +136,9 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   unreadable: { severity: "critical", fix: rereadHints },
   "damaged-database": {
     severity: "critical",
-    fix: (node) => [shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can; see docs/operations/damaged-database.md`],
+    fix: (node) => [
+      shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can; see docs/operations/damaged-database.md`,
+    ],
   },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },

@@ -6,6 +6,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { FREE_INODES_MIN } from "../../core/base/inodes.ts";
 import { formatSize } from "../../core/base/units.ts";
 import type { AlarmKind } from "../../core/cluster/health/alarm.ts";
+import { REFUSED_FILES } from "../../core/cluster/health/refused-files.ts";
 import { FREE_BYTES_MIN } from "../../core/limits.ts";
 import type { Log } from "../../core/ports.ts";
 import type { Alarm } from "../../core/wire/messages.ts";
@@ -24,6 +25,7 @@ export class Alarms {
   readonly #found = new Map<AlarmKind, number>();
   #hasRoomInDatabase = false;
   #lacksInodes = false;
+  #refusal = NO_ROOM;
 
   constructor(log: Log) {
     this.#log = log;
@@ -78,7 +80,7 @@ export class Alarms {
 
   /** @throws QdfsError STORAGE_FULL while new data is refused */
   requireRoom(): void {
-    if (this.diskFull) throw new QdfsError("STORAGE_FULL", this.#lacksInodes ? NO_INODES : NO_ROOM);
+    if (this.diskFull) throw new QdfsError("STORAGE_FULL", this.#refusal);
   }
 
   /** Whether the disk is full only because it has too few free inodes. */
@@ -86,10 +88,12 @@ export class Alarms {
     return this.#lacksInodes;
   }
 
-  setDiskFull(lacksBytes: boolean, hasRoomInDatabase = false, lacksInodes = false): void {
+  setDiskFull(lacksBytes: boolean, hasRoomInDatabase = false, lacksInodes = false, refusesFiles = false): void {
     this.#hasRoomInDatabase = hasRoomInDatabase || !lacksBytes;
     this.#lacksInodes = lacksInodes && !lacksBytes;
-    this.set("disk-full", lacksBytes ? `the disk is full: ${RESERVE_HINT}` : lacksInodes ? NO_INODES : "");
+    const otherCause = lacksInodes ? NO_INODES : refusesFiles ? REFUSED_FILES : "";
+    this.#refusal = lacksBytes ? NO_ROOM : otherCause;
+    this.set("disk-full", lacksBytes ? `the disk is full: ${RESERVE_HINT}` : otherCause);
   }
 
   /** Raises an alarm that is about the node itself and has no items. An empty text clears the alarm. */

@@ -1,6 +1,7 @@
 /** What the SuperNode knows of a DataNode from its heartbeats: whether it is up, and whether it stays up. Kept in memory only. */
 import { FlapDamping } from "../../core/cluster/health/flap-damping.ts";
 import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../core/cluster/health/phi-detector.ts";
+import { reportsRefusedFiles } from "../../core/cluster/health/refused-files.ts";
 import { FREE_BYTES_MIN } from "../../core/limits.ts";
 import type { HeartbeatRequest } from "../../core/wire/messages.ts";
 import { type Node, NodeState } from "../../core/wire/messages.ts";
@@ -96,7 +97,8 @@ export class LivenessWatch {
     this.#heartbeat = heartbeat;
     this.#format = heartbeat.format;
     this.#storeLevel = heartbeat.storeLevel;
-    this.#isFull = heartbeat.freeBytes < FREE_BYTES_MIN || heartbeat.lacksInodes === true;
+    this.#isFull =
+      heartbeat.freeBytes < FREE_BYTES_MIN || heartbeat.lacksInodes === true || heartbeat.alarms.some(reportsRefusedFiles);
     this.#heardSinceJoin = true;
     this.#present(nowMs);
     this.#damping.back(nowMs);
