@@ -6,7 +6,7 @@ import { unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { Clock } from "../../../core/ports.ts";
-import { requireClaim } from "../claims/claim.ts";
+import { requireClaim } from "../claims/held-claims.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { volumeOf } from "../files/volume.ts";
 
