@@ -65,5 +65,5 @@ export class UnconfirmedRestore {
 
 function formatWarning(asOfMs: number): string {
   const age = asOfMs === NO_FILES ? "without files" : `whose newest file is from ${formatSnapshotTime(asOfMs)}`;
-  return `this store was restored from a backup ${age}. Later changes are missing, so keys and users that were revoked since may work again. Expiry and garbage collection are paused until you run \`qdfs confirm-restore\``;
+  return `this store was salvaged, or restored from a backup ${age}. Changes may be missing, so keys and users that were revoked since may work again. Expiry and garbage collection are paused until you run \`qdfs confirm-restore\`. After a salvage, first bring back what was lost with \`qdfs restore-backup\``;
 }

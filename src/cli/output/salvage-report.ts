@@ -30,8 +30,10 @@ export function stepsWithProgress(output: Output): RunStep {
   };
 }
 
-function remarkOn({ kind, state, version, deleted }: Loss): string {
+function remarkOn({ kind, state, version, deleted, hasOldVersions }: Loss): string {
   if (kind === "version") return `version ${version}`;
+  if (hasOldVersions)
+    return `${deleted ? "it was deleted; " : ""}old versions are intact: \`qdfs repair --give-up\` recovers them before a restore`;
   if (deleted) return state === "lost" ? "it was deleted; this affects its old versions" : "it was deleted, and may be back";
   if (kind !== "users" && kind !== "keys") return "";
   const what = kind === "users" ? "users, groups and their policies" : "access keys";

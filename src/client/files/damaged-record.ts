@@ -1,6 +1,8 @@
 /** Tells a record that no replica can read from one that is only unavailable, and for which a retry makes sense. */
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { fileOf, isInternalName } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
@@ -29,8 +31,11 @@ export async function requireRepairable(peers: Peers, path: Path, configuration:
   );
   const copies = answers.flatMap((answer) => answer?.held ?? []);
   if (!isDamagedEverywhere(copies, answers.length)) return;
+  const advice = isInternalName(fileOf(path))
+    ? `Keep clients away, and run \`${shellCommand`qdfs repair --give-up ${path}`}\`. Then restore a backup with --settings or --users`
+    : "Restore it from a backup, or give it up with `qdfs repair --give-up`";
   throw new QdfsError("CORRUPT", `the record of ${JSON.stringify(path)} is damaged, and no DataNode has an intact copy`, {
     damagedRecord: path,
-    hint: "Restore it from a backup, or give it up with `qdfs repair --give-up`; see docs/operations/damaged-database.md",
+    hint: `${advice}; see docs/operations/damaged-database.md`,
   });
 }

@@ -85,6 +85,15 @@ export function headline(
       short: "Chunks missing",
       sentence: `${formatFiles(broken)} cannot be read: chunks are damaged, missing or unreadable.`,
     };
+  const lostRecords = (files?.damaged?.length ?? 0) + (files?.missing?.length ?? 0);
+  if (lostRecords > 0) {
+    const sentence = "Some files cannot be read: their records are damaged or missing.";
+    return { severity: "critical", short: "Records damaged", sentence };
+  }
+  if (status?.raised.some(({ alarm }) => alarm.kind === "damaged-database")) {
+    const sentence = `The database of a DataNode is damaged, so some files may be unreadable${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "warning", short: "Database damaged", sentence };
+  }
   // Without comparing all files, nobody knows whether a good copy is left.
   if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
     const sentence = `Some copies are damaged, missing or unreadable, and not repaired yet${why === "" ? "" : `; ${why}`}.`;

@@ -6,7 +6,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import { hasManyChunks, ownedIn, versionsOf } from "../../core/register/holdings.ts";
-import { headCodec } from "../../core/wire/codec.ts";
+import { readableHead } from "../../core/wire/codec.ts";
 import { chunksOf } from "../../core/wire/extents.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { chunkPages } from "../replica/store-pages.ts";
@@ -28,8 +28,8 @@ export async function reportMissingContent(parts: ChunkStoreParts & { readonly c
   const check = async (row: ChunkRow): Promise<void> => {
     const { owner } = row;
     const register = store.register(owner);
-    if (register === undefined) return;
-    const head = headCodec.decode(register.head);
+    const head = register && readableHead(register.head);
+    if (head === undefined) return; // the scrub reports a damaged record
     if (!isUpload(owner) && hasManyChunks(head)) {
       checked.add(owner);
       for (const { chunk } of versionsOf(head).values().flatMap(chunksOf))

@@ -9,7 +9,7 @@ import { sumBy } from "../../core/base/arithmetic.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
-import { chunkPartitionOf, configurationOf } from "../../core/cluster/map/map.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { isStaleMapError } from "../../core/cluster/map/stale.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -34,6 +34,11 @@ interface Wanted extends NamedChunk {
   readonly lacking: NodeNumber[];
   /** Whether a DataNode that may hold the chunk has given no answer. */
   hasSilentNode?: boolean;
+}
+
+/** Whether a confirmation has failed because all stores of a chunk have answered that they lack it. */
+export function isChunkLost(error: unknown): boolean {
+  return error instanceof QdfsError && error.details.isLost === true;
 }
 
 export class ChunkConfirmer {
@@ -85,7 +90,9 @@ export class ChunkConfirmer {
     const missing = short.find(({ tally }) => tally.vote() !== "won");
     if (missing === undefined) return;
     const error = missing.tally.unavailable(`chunk ${missing.chunk} of ${path}`);
-    if (error.code !== "STORAGE_FULL") throw new QdfsError("CHUNKS_MISSING", error.message, error.details);
+    const isLost = short.some(({ lacking, configuration }) => replicasOf(configuration).every((node) => lacking.includes(node)));
+    if (error.code !== "STORAGE_FULL")
+      throw new QdfsError("CHUNKS_MISSING", error.message, { ...error.details, ...(isLost && { isLost }) });
     // If a holder is only restarting, the full disk is not needed once it is back.
     throw missing.hasSilentNode ? withDetails(error, { expectsRoom: true }) : error;
   }

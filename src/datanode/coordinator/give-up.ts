@@ -15,6 +15,7 @@ import { readableHead } from "../../core/wire/codec.ts";
 import type { Configuration, GiveUpReply, Head, Version } from "../../core/wire/messages.ts";
 import { pathPages, type Source } from "../replica/store-pages.ts";
 import { Attempt } from "./attempt.ts";
+import { isChunkLost } from "./chunk-confirmer.ts";
 import type { FileChangeParts } from "./file-change.ts";
 import { encodeValue, type Promises, type Try } from "./rounds.ts";
 
@@ -70,6 +71,11 @@ async function replacementOf(
     if (head && contents) return { head, contents };
     return isInternalName(path) ? NOTHING : await fromArchivedVersions(parts, path);
   }
+  // A salvage drops a damaged head, but keeps the file's archive.
+  if (!isInternalName(path) && (head === undefined || lastNumber(head) === 0)) {
+    const rebuilt = await fromArchivedVersions(parts, path);
+    return rebuilt === NOTHING ? undefined : rebuilt;
+  }
   // A file with lost content can be overwritten, but every change of a setting reads it first.
   if (!isSetting || head === undefined || (await contentsOf(parts, path, head.current)) !== undefined) return undefined;
   return { ...NOTHING, head: { ...NOTHING.head, older: olderWith(0, lastNumber(head), [], 0) } };
@@ -100,7 +106,12 @@ async function fromArchivedVersions(parts: Parts, path: Path): Promise<Replaceme
     const current = fromArchive(stored, number);
     const contents = await contentsOf(parts, register, current);
     if (contents === undefined) continue;
-    if (current.extents.length > 0) await parts.chunks.confirm(path, current, register);
+    try {
+      if (current.extents.length > 0) await parts.chunks.confirm(path, current, register);
+    } catch (error) {
+      if (isChunkLost(error)) continue;
+      throw error;
+    }
     const ranges = numbers[0] === undefined ? [] : [numbers[0], number - 1];
     const storedBytes = numbers.reduce((sum, one) => sum + (sizes.get(one) ?? 0), 0);
     return { head: { ...NOTHING.head, current, older: olderWith(number, number, ranges, storedBytes) }, contents };

@@ -12,6 +12,7 @@ import { isInline, keptVersion } from "../../core/register/head.ts";
 import { plainExtents } from "../../core/wire/extents.ts";
 import type { Configuration, Head, ReinstateRequest, Version } from "../../core/wire/messages.ts";
 import { Attempt } from "./attempt.ts";
+import { isChunkLost } from "./chunk-confirmer.ts";
 import type { FileChangeParts } from "./file-change.ts";
 import { encodeValue, type Try } from "./rounds.ts";
 
@@ -82,6 +83,8 @@ async function replaceContent(
     const bytes = needsBytes ? await contents.inlineBytes(register, at.configuration, head.current) : content;
     const proposed = await rounds.propose(attempt, at, encodeValue(head, isInline(head.current) ? [bytes] : []), () => undefined);
     if (proposed.kind !== "chosen") return await rounds.failed(attempt, proposed);
+    // The alarms about the old chunks last until those are collected.
+    parts.dropped(register, { versions: [kept], reason: "discarded", isErasable: false });
   }
   // The other replicas fetch inline bytes from this one when they repair the file.
   if (isInline(healed)) await parts.writer.storeContent(register, at.configuration, healed, content);
@@ -93,6 +96,7 @@ function isSameVersion(kept: Version, offered: Version): boolean {
   return kept.sizeBytes === offered.sizeBytes && (kept.checksum === "" || kept.checksum === offered.checksum);
 }
 
+/** Chunks on a silent DataNode count as present. */
 async function hasContent({ chunks, contents, maps }: FileChangeParts, register: Path, version: Version): Promise<boolean> {
   try {
     if (isInline(version)) await contents.inlineBytes(register, maps.configurationOf(register), version);
@@ -100,6 +104,6 @@ async function hasContent({ chunks, contents, maps }: FileChangeParts, register:
     return true;
   } catch (error) {
     if (codeOf(error) !== "CHUNKS_MISSING" && codeOf(error) !== "QUORUM_UNAVAILABLE") throw error;
-    return false;
+    return !isInline(version) && !isChunkLost(error);
   }
 }

@@ -14,6 +14,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { untilUncached } from "../../client/cluster/cache-group.ts";
+import { hasMetDamage } from "../../client/files/damaged-record.ts";
 import type { NamesOptions, VersionId } from "../../client/objects.ts";
 import { requireRole, WRITERS } from "../../core/access/table.ts";
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
@@ -66,6 +67,8 @@ export interface BucketSelection {
   readonly after?: string;
   readonly limit?: number;
   readonly accepts?: (name: string) => boolean;
+  /** The caller acts on no settings, so a bucket whose record is damaged is listed with the default ones. */
+  readonly namesOnly?: boolean;
 }
 
 /** Lets several checks share one listing. */
@@ -483,10 +486,16 @@ export class Buckets {
     after = "",
     limit = Number.POSITIVE_INFINITY,
     accepts = () => true,
+    namesOnly = false,
   }: BucketSelection = {}): Promise<readonly Bucket[]> {
     const read = async (name: string): Promise<readonly Bucket[]> => {
-      const settings = (await this.readSettings(name)) ?? (await this.#directory(name))?.settings;
-      return settings === undefined ? [] : [{ name, ...settings }];
+      try {
+        const settings = (await this.readSettings(name)) ?? (await this.#directory(name))?.settings;
+        return settings === undefined ? [] : [{ name, ...settings }];
+      } catch (error) {
+        if (!namesOnly || !hasMetDamage(error)) throw error;
+        return [{ name, ...defaultSettings(0) }];
+      }
     };
     const found: Bucket[] = [];
     for await (const names of this.#topDirectories(after, limit))

@@ -10,6 +10,8 @@ const PROTECTION = "test/host/backup/restore/protection.test.ts";
 
 export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/coordinator/give-up.ts", HEALING, [
+    ["P67: a version on a silent DataNode is given up", "if (isChunkLost(error))", "if (true)", "only down"],
+    ["P67: an intact head is rebuilt from the archive", "lastNumber(head) === 0", "true", "that is lost"],
     [
       "P67: a damaged record is judged without all replicas",
       "configuration: askingAll(at.configuration)",

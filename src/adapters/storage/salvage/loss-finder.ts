@@ -7,6 +7,7 @@
  */
 import {
   archivedName,
+  archivedVersionIn,
   bucketName,
   isInternalName,
   leftOutName,
@@ -15,7 +16,7 @@ import {
 } from "../../../core/base/register-name.ts";
 import { archivedBelow } from "../../../core/register/archived.ts";
 import { compareBallots } from "../../../core/register/ballot.ts";
-import { isInline } from "../../../core/register/head.ts";
+import { isInline, isLive } from "../../../core/register/head.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { headCodec } from "../../../core/wire/codec.ts";
 import { chunksOf } from "../../../core/wire/extents.ts";
@@ -121,7 +122,18 @@ export class LossFinder {
     const erasedAt = this.#bench.number("SELECT max(counter) FROM erased_paths WHERE path = ?", path);
     if (missing === undefined && !isExpected && (listed === undefined || listed.counter <= erasedAt)) return;
     this.#bench.run("DELETE FROM accepted WHERE sequence IN (SELECT sequence FROM paths WHERE path = ?)", path);
-    this.#report({ ...subjectOf(path), state: "lost", ...(listed?.isDeleted && { deleted: true }) }, missing === undefined);
+    const loss: Loss = { ...subjectOf(path), state: "lost", ...(listed?.isDeleted && { deleted: true }) };
+    this.#report(this.#hasArchive(path) ? { ...loss, hasOldVersions: true } : loss, missing === undefined);
+  }
+
+  #hasArchive(path: string): boolean {
+    const sql = "SELECT head FROM accepted WHERE sequence IN (SELECT max(sequence) FROM paths WHERE path = ?)";
+    const names = "SELECT path FROM paths WHERE path BETWEEN ? AND ?";
+    for (const [name] of this.#bench.rows<[string]>(names, archivedName(path, 0), archivedName(path, 2 ** 32))) {
+      const row = archivedVersionIn(name, path) && this.#bench.row<[Buffer]>(sql, name);
+      if (row && isLive(headCodec.decode(row[0]))) return true;
+    }
+    return false;
   }
 
   #checkKept(path: string, sequence: number): void {

@@ -25,6 +25,8 @@ export interface Loss {
   readonly version?: number;
   /** The object was deleted. So if it is "older", it may be back, and if it is "lost", only its old versions are. */
   readonly deleted?: true;
+  /** The object is lost, but old versions have survived in records of their own. `qdfs repair --give-up` makes them readable. */
+  readonly hasOldVersions?: true;
 }
 
 /** These registers only record what has happened, and protect nothing. */

@@ -13,6 +13,8 @@ export class ConfirmRestoreCommand extends ClientCommand {
 
       First check that this is the right backup: \`qdfs doctor\` shows its age. Keys and users that you revoked after the backup
       work again, so revoke them once more. After this command, everything that has expired in the meantime is deleted.
+
+      \`qdfs salvage\` causes the same pause. Bring back what it has named with \`qdfs restore-backup\` before you confirm.
     `,
     examples: [["The restored data is what you expected", "$0 confirm-restore"]],
   });

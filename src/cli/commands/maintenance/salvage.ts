@@ -48,10 +48,10 @@ export class SalvageCommand extends QdfsCommand {
     description: "continue although other disks should have copies",
   });
   readonly keepOriginal = Option.String("--keep-original", {
-    description: "the directory for the original and for temporary files (default: the DataNode's directory)",
+    description: "DIR the directory for the original and for temporary files (default: the DataNode's directory)",
   });
   readonly supernodeDirs = Option.Array("--supernode-dir", [], {
-    description: "the directory or disk of a stopped SuperNode outside DIR, whose list of files names losses; repeatable",
+    description: "DIR the directory or disk of a stopped SuperNode outside DIR, whose list of files names losses; repeatable",
   });
   readonly encrypt = encryptionOptions.encrypt();
   readonly keyFile = encryptionOptions.keyFile();

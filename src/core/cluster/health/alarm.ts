@@ -17,7 +17,7 @@ export const ALARM_KINDS = {
   "scrub-late": "data was not verified within the scrub period",
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
-  restored: "its directory was restored from a backup, and nobody has confirmed that yet",
+  restored: "its directory was salvaged or restored from a backup, and nobody has confirmed that yet",
   "restore-conflict": "a restore could not prove that it has kept the newest state of some files",
   "file-copy": "a file copy of its directory, as by tar or rsync, may not start",
   "database-replaced": "another program, such as a cache mover, replaced its open database",

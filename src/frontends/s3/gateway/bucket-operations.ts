@@ -60,7 +60,7 @@ export async function listBuckets(call: Call): Promise<S3Response> {
   const after = nameInToken(call) ?? "";
   const isOwnRegion = (query.get("bucket-region") ?? call.region) === call.region;
   const accepts = (name: string): boolean => isOwnRegion && name.startsWith(prefix ?? "");
-  const found = await call.authorizer.visibleBuckets({ after, limit: limit + 1, accepts });
+  const found = await call.authorizer.visibleBuckets({ after, limit: limit + 1, accepts, namesOnly: true });
   const page = found.slice(0, limit);
   const last = found.length > limit ? page.at(-1) : undefined;
   const Bucket = page.map(({ name, createdAtMs }) => ({

@@ -7,6 +7,7 @@ import { SqliteNodeStore } from "../../../../src/adapters/storage/datanode/node-
 import { refuseUnfinishedSalvage } from "../../../../src/adapters/storage/salvage-advice.ts";
 import { openConnection } from "../../../../src/adapters/storage/sqlite/driver.ts";
 import { Database, LARGE_PAGE_BYTES as PAGE } from "../../../../src/adapters/storage/sqlite/sqlite.ts";
+import { archivedName } from "../../../../src/core/base/register-name.ts";
 import { MIB } from "../../../../src/core/limits.ts";
 import { testMap } from "../../../client/fakes.ts";
 import { LONG } from "../../../support/long.ts";
@@ -274,4 +275,14 @@ test("if page 1 and other pages are destroyed, the list of losses is not called 
   for (const page of [1, ...pages.flat()]) store.bytes.fill(0, (page - 1) * PAGE, page * PAGE);
   store.zero(0);
   expect((await salvaged(store.disk, { dryRun: true })).unknown.join()).toContain("their number is unknown");
+});
+
+test("a lost object is marked if old versions of it have survived", async () => {
+  using store = await filled();
+  const running = store.open();
+  const archived = ["/b/file-40", "/b/file-41 1"].map((path, at) => putOf(archivedName(path, 1), 400 + at, 10));
+  await running.commit(writes({ accepts: archived }));
+  running.close();
+  fs.writeFileSync(store.path, fs.readFileSync(store.path, "latin1").replace(/author 4[12];/g, "author ??;"), "latin1");
+  expect((await salvaged(store.disk, CONSENT)).named.map((loss) => loss.hasOldVersions)).toEqual([true, undefined]);
 });

@@ -1,8 +1,10 @@
 /** Records and content that no replica has: who names them, and what a restore brings back. In memory. */
 import { expect, test } from "bun:test";
 import { archivedName } from "../../../../src/core/base/register-name.ts";
+import { headline } from "../../../../src/core/doctor/headline.ts";
 import { recordFindings } from "../../../../src/core/doctor/records.ts";
 import { chunksOf } from "../../../../src/core/wire/extents.ts";
+import { isShardName } from "../../../../src/core/wire/stripe.ts";
 import { restoreStore } from "../../../../src/host/backup/restore/restore.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { openSite } from "../save/site.ts";
@@ -175,4 +177,89 @@ test("saved settings do not publish a bucket that was closed since, unless that 
   await setPublic(false);
   expect(await codeFrom(site.restore({ settings: true }, generation))).toBe("WRONG_STATE");
   expect(await site.restore({ settings: true, acceptWiderAccess: true }, generation)).toMatchObject({ buckets: 1 });
+});
+
+test.each([ONE, THREE])("giving up passes over an archived version whose chunks are lost, with $n replicas", async (shape) => {
+  const site = await savedSite(17, shape);
+  const before = await site.versions();
+  site.damage((rows, { files }) => {
+    rows.damageHead(PATH);
+    for (const { chunk } of chunksOf(before[9])) files.flipBit(chunk, 0);
+  });
+  await site.until(site.client.repair(archivedName(PATH, 10)));
+  expect(await site.until(site.client.records.giveUp(PATH))).toEqual({ changed: true, version: 9 });
+  expect(await site.restore()).toMatchObject({ failures: [] });
+  expect(await site.texts()).toEqual(site.all);
+});
+
+test("chunks on a DataNode that is only down do not count as lost", async () => {
+  const site = await savedSite(0, { n: 1, nodes: 2 });
+  const { client, cluster, until } = site;
+  const text = "a".repeat(100_000);
+  for (let count = 0; count < 17; count++) await site.put(PATH, count === 9 ? text : "b", count === 9 ? HELD : {});
+  const stored = (await site.versions())[9];
+  const { number } = cluster.members.find(({ store }) => store.register(PATH));
+  cluster.crash(3 - number);
+  const offer = { path: PATH, version: stored, content: new Uint8Array() };
+  expect(await codeFrom(until(cluster.member(number).node.reinstate(offer)))).toBe("NOT_ALLOWED");
+  cluster.restart(3 - number);
+  site.damage((rows, member) => member.number === number && rows.damageHead(PATH));
+  cluster.crash(3 - number);
+  expect(await codeFrom(until(cluster.member(number).node.giveUp({ path: PATH })))).toBe("CHUNKS_MISSING");
+  cluster.restart(3 - number);
+  site.runtime.advance(5_000);
+  expect(await until(client.records.giveUp(PATH))).toEqual({ changed: true, version: 10 });
+});
+
+test("giving up a record that is lost makes the archived versions readable again", async () => {
+  const site = await savedSite(17);
+  site.damage((rows) => rows.loseFile(PATH));
+  expect(await site.until(site.client.records.giveUp(PATH))).toEqual({ changed: true, version: 10 });
+  expect(await site.texts()).toEqual(site.all.slice(0, 10));
+  expect(await site.until(site.client.records.giveUp("/docs/never"))).toEqual({ changed: false, version: 0 });
+  expect(await site.restore()).toMatchObject({ versions: 7, failures: [] });
+  expect(await site.until(site.client.records.giveUp(PATH))).toEqual({ changed: false, version: 17 });
+});
+
+test.each(["loseFile", "damageHead"])("after %s, the doctor's first line does not call all files readable", async (fault) => {
+  const site = await savedSite(1);
+  site.damage((rows) => rows[fault](PATH));
+  const { map, status, files } = await site.until(site.client.examine(100));
+  expect(headline(map, new Set([1]), status, files)).toMatchObject({ severity: "critical", short: "Records damaged" });
+});
+
+test("the alarms end soon after a locked, erasure-coded old version is healed", async () => {
+  const site = await savedSite(0, THREE);
+  const { client, runtime, until } = site;
+  await until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+  const texts = ["a".repeat(4_096), "newer"];
+  for (const text of texts) await site.put(PATH, text, HELD);
+  const { generation } = await site.save();
+  runtime.advance(60_000);
+  site.damage((_rows, { files }) => {
+    expect(files.names().map(isShardName)).toEqual([true]);
+    files.flipBit(files.names()[0], 0);
+  });
+  expect(await site.restore({}, generation)).toMatchObject({ versions: 1, failures: [] });
+  runtime.advance(60_000);
+  expect(await until(client.status())).toMatchObject({ raised: [], storage: { unreadable: 0 } });
+  expect(await site.texts()).toEqual(texts);
+});
+
+test("a bucket with damaged settings does not hide the names of the buckets", async () => {
+  const site = await savedSite(1);
+  await site.until(site.buckets.create("other", "", false));
+  site.damage((rows) => rows.damageHead("bucket /docs"));
+  expect(await site.until(site.buckets.list({ namesOnly: true }))).toMatchObject([{ name: "docs" }, { name: "other" }]);
+  expect(await codeFrom(site.until(site.buckets.list()))).toBe("CORRUPT");
+  const { details } = await site.restore({ replaceDamaged: true, settings: true }).catch((error) => error);
+  expect(details.hint).toContain("qdfs repair --give-up 'bucket /docs'");
+});
+
+test("a damaged record with a missing chunk does not stop the start of a restored directory", async () => {
+  const site = await savedSite(2);
+  site.damage((rows) => rows.damageHead(PATH));
+  const { files, node } = site.cluster.member(1);
+  await site.until(files.remove(files.names()[0]));
+  expect(await site.until(node.reportMissingContent())).toBeUndefined();
 });
