@@ -49,6 +49,7 @@ import { spaceIn, usedBytesIn } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { GroupFlush } from "../files/group-flush.ts";
 import { InodeCounter, inodesIn } from "../files/inodes.ts";
+import { moveFile, moveFileNow } from "../files/move-file.ts";
 import { NewFile } from "../files/new-file.ts";
 import { prefetch } from "../files/prefetch.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
@@ -139,8 +140,9 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#inodes = new InodeCounter(this.#chunks);
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
-    clearDirectory(this.#incoming);
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
+    // The directory itself stays, because a pool could create it again on a disk that lacks the other directories.
+    for (const name of readdirSync(this.#incoming)) clearDirectory(join(this.#incoming, name));
     this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
     const stamp = (): string => `${this.#serial} ${this.#changes} ${databaseStamp()}`;
     const isLocal = volumeOf(this.#chunks).kind === "local";
@@ -270,7 +272,7 @@ export class DiskChunkFiles implements ChunkFiles {
     for (let copy = 1; existsSync(join(this.#quarantine, name)); copy += 1) name = `${chunk}.${copy}`;
     const path = this.#pathOf(chunk);
     try {
-      renameSync(path, join(this.#quarantine, name)); // at once, so that it cannot move a replacement of the file
+      moveFileNow(path, join(this.#quarantine, name)); // at once, so that it cannot move a replacement of the file
     } catch (error) {
       if (systemCode(error) !== "ENOENT") throw fileFailure(error, path);
       if (name === chunk) await writeFile(join(this.#quarantine, name), "");
@@ -287,7 +289,7 @@ export class DiskChunkFiles implements ChunkFiles {
         if (bytes === undefined) break;
         if (checksumOf(bytes) !== checksum) continue;
         requireClaim(this.#dataDir);
-        await rename(aside, path);
+        await moveFile(aside, path);
         await this.#directories.durable(join(path, ".."));
         return true;
       } catch (error) {
@@ -360,7 +362,7 @@ export class DiskChunkFiles implements ChunkFiles {
     const isWrittenOut = await this.#writeOut(file);
     if (flushesFirst) await this.#rounds.run(file.sizeBytes, () => file.flush());
     requireClaim(this.#dataDir);
-    await rename(incoming, path);
+    await moveFile(incoming, path);
     try {
       const flushName = (): Promise<void> => this.#directories.durable(join(path, ".."));
       if (flushesFirst) await flushName();

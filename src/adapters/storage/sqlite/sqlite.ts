@@ -12,6 +12,7 @@ import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
+import { REFUSED_FILES_ADVICE } from "../../../core/cluster/health/refused-files.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
 import { requireClaim } from "../claims/held-claims.ts";
@@ -103,8 +104,10 @@ function storageFailure(error: unknown, path: string): unknown {
   const as = (ours: ErrorCode, text: string) =>
     new QdfsError(ours, `${text}: ${path} (${messageOf(error)})`, { path, sqlite: code });
   if (FULL_CODES.has(code)) return as("STORAGE_FULL", "the disk of the database is full");
-  if (MAYBE_FULL_CODES.has(code) && refusesBytes(`${path}-probe`))
-    return as("STORAGE_FULL", "the disk quota of the database is used up");
+  if (MAYBE_FULL_CODES.has(code) && refusesBytes(`${path}-probe`)) {
+    const message = `the volume or its quota has no room for the database ${path}: ${REFUSED_FILES_ADVICE}`;
+    return new QdfsError("STORAGE_FULL", message, { path, sqlite: code });
+  }
   if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB") return as("DATA_DIR_UNUSABLE", "the database is damaged");
   if (code.startsWith("SQLITE_BUSY") || code.startsWith("SQLITE_LOCKED"))
     return as("DATA_DIR_LOCKED", "another process uses the database");
