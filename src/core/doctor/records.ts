@@ -25,7 +25,7 @@ export function recordFindings({ files, damagedRecords = [], backups = [] }: Obs
     const fix = [
       SCRUB,
       ...giveUps(settings, "deletes these settings or users, and any protection that they gave"),
-      ...(restore ? [`${restore}${settings.length > 0 ? "   # add --settings or --users for what you have given up" : ""}`] : []),
+      ...(restore ? restoreCommands(restore, others, settings.length > 0) : []),
       ...giveUps(others, "if no backup has it: permanently deletes the versions in this record"),
     ];
     const what = `no DataNode has an intact copy of ${formatMany(damaged.length, "damaged record")}`;
@@ -38,6 +38,15 @@ export function recordFindings({ files, damagedRecords = [], backups = [] }: Obs
     );
   }
   return found;
+}
+
+/** Names the files if possible, because a restore of everything also undoes deletions. */
+function restoreCommands(restore: string, records: readonly Path[], hasSettings: boolean): readonly string[] {
+  const files = [...new Set(records.map(fileOf))];
+  if (!hasSettings && files.length <= DOCTOR_EXAMPLES_MAX)
+    return files.map((file) => `${restore} ${shellCommand`${typedName(file)}`}`);
+  const flags = hasSettings ? "; add --settings or --users for what you have given up" : "";
+  return [`${restore}   # also brings back files that were deleted after the backup${flags}`];
 }
 
 function nameOf(register: Path): string {

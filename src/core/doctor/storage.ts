@@ -115,7 +115,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   "read-error": { severity: "warning", fix: rereadHints },
   restored: {
     severity: "warning",
-    fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
+    fix: () => ["qdfs confirm-restore   # if the store has the right data. What has expired in the meantime is then deleted"],
   },
   "restore-conflict": {
     severity: "warning",

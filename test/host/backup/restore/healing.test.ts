@@ -263,3 +263,11 @@ test("a damaged record with a missing chunk does not stop the start of a restore
   await site.until(files.remove(files.names()[0]));
   expect(await site.until(node.reportMissingContent())).toBeUndefined();
 });
+
+test("the doctor advises a restore of the damaged files only, or says that deleted files return", () => {
+  const backups = [{ target: "/backup", successAtMs: 1, ageMs: 1 }];
+  const advice = (damagedRecords) =>
+    recordFindings({ damagedRecords, backups })[0].fix.filter((line) => line.includes("restore-backup"));
+  expect(advice(["/docs/a b", archivedName("/docs/a b", 1)])).toEqual([expect.stringMatching(/-damaged '\/docs\/a b'$/)]);
+  expect(advice([PATH, "users"])).toEqual([expect.stringContaining("deleted after the backup")]);
+});
