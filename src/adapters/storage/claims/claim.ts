@@ -11,11 +11,11 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { copyDurably, shareOwner } from "../files/file-copy.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { fingerprintOf } from "../files/fingerprint.ts";
+import { heldClaims, requireClaim } from "../files/held-claims.ts";
 import { type Volume, volumeOf } from "../files/volume.ts";
 import { CLAIM_FILE, ClaimFile, type ClaimLocation } from "./claim-file.ts";
 import { acquire, CLAIM_VALID_MS, defend, holderIn, release } from "./claim-protocol.ts";
 import type { ClaimWatch } from "./claim-worker.ts";
-import { heldClaims, requireClaim } from "./held-claims.ts";
 
 /** In the executable, only entry points keep their folders. This file is at the root there. */
 const WORKER = import.meta.url.endsWith("/claims/claim.ts") ? "./claim-worker.ts" : "./adapters/storage/claims/claim-worker.ts";
@@ -94,7 +94,7 @@ class Claim {
     worker.unref();
   }
 
-  require(ageMsMax: number): void {
+  require(ageMsMax: number = CLAIM_VALID_MS): void {
     if (this.#loss !== undefined) throw this.#loss;
     if (this.#ageMs() < ageMsMax) return;
     this.#confirm();

@@ -6,8 +6,8 @@ import { unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { Clock } from "../../../core/ports.ts";
-import { requireClaim } from "../claims/held-claims.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { requireClaim } from "../files/held-claims.ts";
 import { volumeOf } from "../files/volume.ts";
 
 export const NEW_FILE_PROBE_MS = 5_000;

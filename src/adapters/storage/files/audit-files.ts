@@ -25,9 +25,9 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { AUDIT_DEFAULTS } from "../../../core/limits.ts";
 import type { AuditFiles, Runtime } from "../../../core/ports.ts";
-import { requireClaim } from "../claims/held-claims.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
+import { requireClaim } from "./held-claims.ts";
 import { withReserve } from "./reserve.ts";
 import type { SealingKey } from "./sealing-key.ts";
 

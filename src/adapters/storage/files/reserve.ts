@@ -12,9 +12,9 @@ import { codeOf } from "../../../core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
-import { requireClaim } from "../claims/held-claims.ts";
 import { diskSpace } from "./disk-space.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
+import { requireClaim } from "./held-claims.ts";
 import { watchDisk } from "./same-disk.ts";
 import { volumeOf } from "./volume.ts";
 

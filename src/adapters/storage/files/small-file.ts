@@ -1,8 +1,8 @@
 /** Small files that are replaced as a whole. */
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "./directory-sync.ts";
+import { requireClaim } from "./held-claims.ts";
 
 /** Durable and atomic: after a crash, the file has the old content or the new one. The new one is first written to `NAME.new`. */
 export function replaceSmallFile(directory: string, name: string, content: string | Uint8Array, mode: number): void {

@@ -5,9 +5,9 @@
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
-import { requireClaim } from "../claims/held-claims.ts";
 import { copyOpenFile } from "../files/file-copy.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { requireClaim } from "../files/held-claims.ts";
 import type { Volume } from "../files/volume.ts";
 
 /** The coarsest modification times, those of FAT, advance within this time. */

@@ -6,9 +6,9 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } f
 import { basename, dirname, join, resolve } from "node:path";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { POSSIBLE_LOSS, REPLACED_DATABASE } from "../../../core/cluster/health/replaced-database.ts";
-import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { systemCode } from "../files/file-failure.ts";
+import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
 import { replaceSmallFile } from "../files/small-file.ts";
 import type { HeldFile } from "./held-file.ts";

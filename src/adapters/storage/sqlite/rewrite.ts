@@ -18,10 +18,10 @@ import { dirname } from "node:path";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
-import { requireClaim } from "../claims/held-claims.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { requireClaim } from "../files/held-claims.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
 
 export interface RewriteSizes {
