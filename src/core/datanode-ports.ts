@@ -298,8 +298,9 @@ export interface NodeStore {
   /**
    * The next paths with an accepted value after `after` ("": from the start), in the order of their UTF-8 bytes. At least
    * `limit` of them, or all that are left; an empty result means the end. Call it only between commits.
+   * With `verifiesAll`, each path is compared with the checksum of its record, which is slower.
    */
-  pathsAfter(after: string, limit: number): readonly Path[];
+  pathsAfter(after: string, limit: number, verifiesAll?: boolean): readonly Path[];
   /**
    * What is stored of a file, read from disk. Neither uses nor fills the caches. Undefined: nothing is stored.
    * Call it only between commits.
@@ -324,6 +325,8 @@ export interface NodeStore {
   cursor(diskId: string): number;
   /** The rows of a chunk, one for each owner, or the first `limit` of them. None: the chunk is not here. */
   rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[];
+  /** Whether another owner has a row for the same bytes under almost the same ID, which may be a damaged row of this chunk. */
+  mayHideOwner?(row: ChunkRow): boolean;
   /** The stripe of a chunk. Undefined also if it is damaged. This and the next three also show a commit that is being flushed. */
   stripeOf(chunk: ChunkId): StripeRow | undefined;
   /** At most `limit` stripes, in the order of their chunks. An empty result means the end. */

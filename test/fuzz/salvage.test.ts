@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { pagesOf } from "../../src/adapters/storage/pages/pages.ts";
 import { PageScan } from "../../src/adapters/storage/salvage/page-scan.ts";
-import { pagesOf } from "../../src/adapters/storage/salvage/pages.ts";
 import { fuzzing } from "./fuzz.ts";
 
 const fuzz = fuzzing(import.meta.path);

@@ -34,6 +34,7 @@ import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, req
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { volumeOf } from "./files/volume.ts";
+import { refuseDamagedLog } from "./pages/damaged-log.ts";
 import { adviseOnDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
 import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
@@ -371,6 +372,8 @@ function checkDatabase(path: string, identity: Identity, key: SealingKey | undef
   }
   const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
   try {
+    // A file copy of a running server can have such a gap, and is meant to start from the state before it.
+    if (role === "datanode" && !wasCopied(path, LOCK)) refuseDamagedLog(file, key);
     const setAsideLog = setAsideMismatchedLog(file, key, FORMAT[role]);
     if (setAsideLog !== undefined) return setAsideLog; // the whole database was checked for that
     const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || lacksLog || wasCopied(path, LOCK), key);

@@ -208,8 +208,14 @@ export class ChunkCollector implements Collector {
     await batch.add({ owner, rows: others }, head);
   }
 
+  /** Whether even a released row has to wait for a search of all heads, because a copy of the file may need its chunk. */
+  needsSearch(row: ChunkRow): boolean {
+    return this.#parts.store.mayHideOwner?.(row) === true;
+  }
+
   /** Whether an event explains why the head does not name the row: a dropped version, a failed put or the end of an upload. */
   #isReleased(row: ChunkRow, { current }: Head): boolean {
+    if (this.needsSearch(row)) return false;
     if (this.watch.isReleased(row.owner, uploadOf(row))) return true;
     if (!isUpload(row.owner))
       return this.#unconfirmedWrites.get(keyOf(row)) !== undefined && this.recentPuts.of(keyOf(row))?.stage === "uploading";

@@ -231,7 +231,7 @@ export class Purge {
     if (dryRun) return;
     const { released = [], others = [] } = Object.groupBy(
       due.flatMap((upload) => upload.rows),
-      (row) => (release.isScheduled(fileOf(owner), uploadOf(row)) ? "released" : "others"),
+      (row) => (release.isScheduled(fileOf(owner), uploadOf(row)) && !orphans.needsSearch(row) ? "released" : "others"),
     );
     await orphans.collect({ owner, rows: released });
     await orphans.collectOrDefer({ owner, rows: others }, head, batch);

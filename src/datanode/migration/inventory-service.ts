@@ -4,7 +4,7 @@
  * every page. Data that arrives after the adoption counts in the new configuration, and need not be listed.
  */
 import { QdfsError } from "../../core/base/errors.ts";
-import { chunkPartitionOf, partitionOf } from "../../core/cluster/map/map.ts";
+import { chunkPartitionOf, configurationOf, partitionOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { BATCH_BYTES_MAX, PARTITIONS, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
@@ -57,7 +57,9 @@ export class InventoryService {
         },
       };
     }
-    const rows = this.#store.pathsAfter(after, most);
+    // If one replica's list is enough for a move, a file that it lacks would be left behind.
+    const isOnlyList = of.some(({ partition }) => configurationOf(map, partition).sets.some(({ r }) => r === 1));
+    const rows = this.#store.pathsAfter(after, most, isOnlyList);
     if (this.#store.damage().some(({ hidesFiles }) => hidesFiles)) requireUndamaged(this.#store, "records");
     const here = rows.filter((path) => wanted.has(partitionOf(map, path)));
     const [paths, next] = fitting(here, rows.at(-1) ?? "", (path) => [path, path.length]);

@@ -84,7 +84,7 @@ export class Disk {
 
 /** The store as one process sees it. After its death, nothing it does has an effect. */
 export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
-  const { store } = disk;
+  const store: NodeStore = disk.store;
   return {
     damage: () => store.damage(),
     reportDamage: (part, why) => store.reportDamage(part, why),
@@ -119,6 +119,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     hint: (key) => store.hint(key),
     hintsAfter: (after, limit) => store.hintsAfter(after, limit),
     cursor: (diskId) => store.cursor(diskId),
+    mayHideOwner: (row) => store.mayHideOwner?.(row) === true,
     rowsOfChunk: (chunk, limit) => store.rowsOfChunk(chunk, limit),
     stripeOf: (chunk) => store.stripeOf(chunk),
     stripesAfter: (after, limit) => store.stripesAfter(after, limit),
@@ -134,7 +135,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     copyBytes: () => store.copyBytes(),
     reusableBytes: () => store.reusableBytes(),
     needsRewrite: () => store.needsRewrite(),
-    shrink: () => store.shrink(),
+    shrink: () => disk.store.shrink(),
     maintain: () => {
       if (!proc.over) store.maintain();
     },

@@ -2,16 +2,17 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseCare } from "../../../src/adapters/storage/datanode/database-care.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { SumTable } from "../../../src/adapters/storage/datanode/sum-table.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { codeOf, ignoreFailure } from "../../../src/core/base/errors.ts";
 import { xxHash32 } from "../../../src/core/base/xxhash.ts";
-import { DAMAGED_HEAD } from "../../../src/core/datanode-ports.ts";
+import { DAMAGED_HEAD, type NodeWrites } from "../../../src/core/datanode-ports.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-import { acceptOf, ballotOf, bytes, writes } from "../conformance/node-writes.ts";
+import { acceptOf, ballotOf, bytes, NODE_MAP, writes } from "../conformance/node-writes.ts";
 
 const REFUSED = "DATA_DIR_UNUSABLE";
 const NUMBERS = Array.from({ length: 900 }, (_, at) => 1000 + at);
@@ -241,3 +242,122 @@ test.each(["accepted", "paths", "sums", "chunks"])(
     }
   },
 );
+
+/** Applies writes, and leaves a closed database in which all rows are in `paths`. */
+async function add(...commits: Partial<NodeWrites>[]): Promise<void> {
+  store = SqliteNodeStore.open(file, "disk", { youngMax: 8 });
+  for (const some of commits) await store.commit(writes(some));
+  for (let round = 0; round < 4; round += 1) store.maintain();
+  store.close();
+}
+
+/** Opens the store once for each flipped bit of some bytes. As in a large store, the start verifies no entry. */
+function* withEachBitFlipped(table: string, text: string, offsets: readonly number[]): Generator<string> {
+  using _ = spyOn(DatabaseCare.prototype, "openingStep").mockReturnValue(false);
+  const intact = readFileSync(file);
+  const starts = pagesOf(table).flatMap((page) => {
+    const at = intact.subarray(page, page + LARGE_PAGE_BYTES).indexOf(text);
+    return at < 0 ? [] : [page + at];
+  });
+  for (const offset of offsets) {
+    for (let bit = 0; bit < 8; bit += LONG ? 1 : 7) {
+      const content = Buffer.from(intact);
+      for (const start of starts) content[start + offset] ^= 1 << bit;
+      writeFileSync(file, content);
+      open();
+      yield `bit ${bit} at ${offset}`;
+      store.close();
+    }
+  }
+  writeFileSync(file, intact);
+}
+
+test.each(["op-6001", "op-6002"])("a flipped bit in the entry of %s does not bring an older version back", async (operation) => {
+  await fill();
+  await add({ accepts: [acceptOf("/f1500", 6001)] }, { accepts: [acceptOf("/f1500", 6002)] });
+  for (const where of withEachBitFlipped("paths", operation, [-1, -2, -3, -6])) {
+    expect(headOf("/f1500"), where).toBeOneOf([REFUSED, "head of op-6002"]);
+    expect([check(), headOf("/f1500")], where).toEqual([[], "head of op-6002"]);
+  }
+});
+
+test("an older version is not served once the entry of the newest is known to be missing", async () => {
+  await fill();
+  await add({ accepts: [acceptOf("/f1500", 6001)] });
+  sql("DELETE FROM paths WHERE random = 'op-6001'");
+  open();
+  for (let begins = true; parts().length === 0 && store.checkStep(begins); ) begins = false;
+  expect([headOf("/f1500"), headOf("/f1501")]).toEqual([REFUSED, "head of op-1501"]);
+  expect([check(), headOf("/f1500")]).toEqual([[], "head of op-6001"]);
+});
+
+test("a flipped bit in paths hides no settings, and no file from a verified list", async () => {
+  await fill();
+  await add({ accepts: [acceptOf("bucket /photos", 6001), acceptOf("users", 6002)] });
+  for (const where of withEachBitFlipped("paths", "bucket /photos", [0, 13]))
+    expect(headOf("bucket /photos"), where).toBeOneOf([REFUSED, "head of op-6001"]);
+  for (const where of withEachBitFlipped("paths", "users", [0]))
+    expect(() => store.pathsAfter("user", 9), where).toThrow("damaged");
+  for (const where of withEachBitFlipped("paths", "/f1509", [5]))
+    expect(() => store.pathsAfter("", 1000, true), where).toThrow("damaged");
+});
+
+test("a flipped bit in the chunk ID of a copy is noticed before the original goes", async () => {
+  await fill();
+  const [original, copy] = ["/a", "/copy"].map((owner) => ({ chunk: "0123abcd-0", owner, sizeBytes: 1, checksum: "one" }));
+  const sameBytes = [original, copy].flatMap((row) => [0, 1, 2].map((index) => ({ ...row, chunk: `ffff0000-${index}` })));
+  await add({ chunks: [original, copy, ...sameBytes] });
+  open();
+  expect([original, copy, ...sameBytes].filter((row) => store.mayHideOwner(row))).toEqual([]);
+  store.close();
+  for (const where of withEachBitFlipped("chunks", "0123abcd-0/copy", [0, 7, 9]))
+    expect(store.mayHideOwner(original), where).toBe(true);
+});
+
+const ERASURE = { partition: 3, floor: ballotOf(0x414243), forgotten: 7 };
+
+test.each([
+  ["meta", "ceilingAB"],
+  ["meta", "cluster-id"],
+  ["erasures", "ABC"],
+])("a flipped bit in %s (%s) is not used", async (table, text) => {
+  await fill();
+  await add({ map: { ...NODE_MAP, clusterId: "cluster-id" }, erasures: [ERASURE] });
+  sql("UPDATE meta SET value = 0x4142 WHERE name = 'ceiling'");
+  await add();
+  flip(table, text);
+  expect(open).toThrow("does not match its checksum");
+});
+
+test("changes of meta and erasures by an earlier release are no damage, and neither is a flipped checksum", async () => {
+  await fill();
+  await add({ map: NODE_MAP, erasures: [ERASURE] });
+  sql("INSERT OR REPLACE INTO meta VALUES ('ceiling', 9999)");
+  sql("INSERT OR REPLACE INTO erasures VALUES (3, 1, 1, 1, 8)");
+  flip("meta", String(sql("SELECT value FROM meta WHERE name = 'sum-map'")));
+  open();
+  expect([check(), store.diskState.ceiling]).toEqual([[], 9999]);
+});
+
+test("a flipped bit in the end of the indexed rows or in the chosen marks is repaired", async () => {
+  await fill();
+  sql("UPDATE meta SET value = 0x320 WHERE name = 'indexed'");
+  open();
+  await store.commit(writes({}));
+  store.close();
+  const content = readFileSync(file);
+  content[content.indexOf("indexed\x03\x20") + 7] ^= 4;
+  content[content.indexOf(" 899 900 901") + 11] ^= 1;
+  writeFileSync(file, content);
+  open();
+  expect(headOf("/young")).toBeOneOf([REFUSED, "head of op-5000"]);
+  expect([check(), store.register("/young")?.chosen]).toEqual([[], false]);
+});
+
+test("an erasure with a wrong path does not announce the end of a file that exists", async () => {
+  await fill();
+  await add({ erased: [acceptOf("/f1501", 1501)] });
+  sql("UPDATE erased SET path = '/f1500'");
+  open();
+  expect(store.changesAfter(901, 9).changes).toEqual([]);
+});

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseCare } from "../../../src/adapters/storage/datanode/database-care.ts";
 import { NODE_MIGRATIONS } from "../../../src/adapters/storage/datanode/node-schema.ts";
 import { type NodeStoreOptions, SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
@@ -220,6 +221,7 @@ test("a commit waits for only a small part of a fold, and plain SQL deletes leav
 });
 
 test("a start reads the stored number of files, which the statements of earlier releases keep right", async () => {
+  using _ = spyOn(DatabaseCare.prototype, "openingStep").mockReturnValue(false); // it would correct a small store at once
   const { dispose, path } = await duringFold();
   const filesAfter = (sql: string): number => {
     const copy = copyOf(path);

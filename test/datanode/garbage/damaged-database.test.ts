@@ -208,3 +208,16 @@ test.each([
   }
   expect(await alarms()).toEqual([]);
 });
+
+test("a released chunk stays if the index hides the row of a copy", async () => {
+  const { chunkFiles, client, cluster, purge, store, until } = await start();
+  await until(client.copy("/f", "/g"));
+  const [, row] = store.chunksAfter("", 2);
+  await until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [row] }));
+  store.mayHideOwner = () => true;
+  const [{ version, operation }] = await until(client.versions("/f"));
+  await until(client.removeVersion("/f", { version, random: operation.random }));
+  await purge();
+  cluster.runtime.advance(10 * MINUTE_MS);
+  expect([chunkFiles().length, store.chunksAfter("", 9)]).toEqual([1, [row]]);
+});

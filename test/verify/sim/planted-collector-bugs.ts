@@ -101,6 +101,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["an unreadable head names no stray file", "if (!head) throw", "if (!head) return []; if (!head) throw", "cannot be read"],
   ]),
   ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/damaged-database.test.ts", [
+    ["P66: a release frees the chunk of a hidden copy", "mayHideOwner?.(row) === true", "mayHideOwner === null", "row of a copy"],
     ["P66: every unnamed row counts as released", "this.#isReleased(row, head) ?", "true ?", "flipped"],
     [
       "P66: a repaired chunk counts as a failed put",

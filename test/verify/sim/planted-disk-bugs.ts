@@ -98,6 +98,12 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/datanode/verified-rows.ts", "test/adapters/storage/damaged-pages.test.ts", [
     ["a head that does not match its checksum is served", 'verdict === "head" ? DAMAGED_HEAD : head', "head"],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/path-neighbours.ts", "test/adapters/storage/damaged-pages.test.ts", [
+    ["a flipped path brings an older version back", "this.#rows.hasOtherPath(sequence, path)", "false", "older version back"],
+  ]),
+  ...disabledGuards("src/adapters/storage/pages/damaged-log.ts", "test/adapters/storage/salvage/damaged-log.test.ts", [
+    ["a start empties a damaged log", "hiddenCount > UNFLUSHED_MAX", "false"],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/known-damage.ts", "test/adapters/storage/damaged-pages.test.ts", [
     ["a miss in a damaged index counts as an absent file", 'newest === undefined && this.has("paths")', "false"],
   ]),

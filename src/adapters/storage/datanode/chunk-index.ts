@@ -6,6 +6,7 @@ import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { parseRowName } from "../../../core/wire/owned-chunk.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { StripeTables } from "./stripe-tables.ts";
+import { isNearlyEqual } from "./typed-rows.ts";
 
 export class ChunkIndex {
   readonly #sql: NodeStatements;
@@ -26,6 +27,13 @@ export class ChunkIndex {
     return this.#sql.chunksAfter
       .rows(from, fromOwner, limit)
       .map(([chunk, owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
+  }
+
+  /** A row with a flipped bit in its ID keeps its place in the table, next to the other rows of its chunk. */
+  mayHideOwner({ chunk, checksum }: ChunkRow): boolean {
+    const near = [...this.#sql.chunkBefore.rows(chunk), ...this.#sql.chunksFrom.rows(chunk)];
+    const owners = near.flatMap(([id, owner]) => (id === chunk ? [owner] : []));
+    return near.some(([id, owner, sum]) => sum === checksum && !owners.includes(owner) && isNearlyEqual(chunk, id));
   }
 
   put({ chunk, owner, sizeBytes, checksum }: ChunkRow): number {

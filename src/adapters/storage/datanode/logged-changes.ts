@@ -76,8 +76,9 @@ export class LoggedChanges {
         const newest = this.#index.newest(path);
         if (newest === sequence) yield { path, ...this.#registers.stored(path, sequence) };
         else if ((newest ?? 0) > sequence) continue;
-        else if ("ballot" in entry) yield entry;
-        else this.#refuseUnindexed(path, sequence);
+        else if (!("ballot" in entry)) this.#refuseUnindexed(path, sequence);
+        // An erasure deletes all rows of its file. If there is an earlier row, the erasure's path is damaged.
+        else if (newest === undefined) yield entry;
       }
       examined.through = through;
     }

@@ -15,6 +15,7 @@ import { type ChunkCounter, type ChunkTotals, type Growth, withGrowth } from "./
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { HintTable } from "./hint-table.ts";
 import type { KnownDamage } from "./known-damage.ts";
+import type { MetaSums } from "./meta-sums.ts";
 import type { NodeMeta } from "./node-meta.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
@@ -33,6 +34,7 @@ export interface NodeTables {
   readonly hints: HintTable;
   readonly counter: ChunkCounter;
   readonly meta: NodeMeta;
+  readonly metaSums: MetaSums;
   readonly rows: VerifiedRows;
   readonly sums: SumTable;
   readonly damage: KnownDamage;

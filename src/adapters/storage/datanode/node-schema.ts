@@ -115,6 +115,17 @@ export function nodeStatements(database: Database) {
       "SELECT owner, size, checksum FROM chunks WHERE chunk = ? LIMIT ?",
       "tit",
     ),
+    chunkBefore: typedQuery<[string, string, string]>(
+      database,
+      "SELECT chunk, owner, checksum FROM chunks WHERE chunk < +? ORDER BY chunk DESC, owner DESC LIMIT 1",
+      "ttt",
+    ),
+    chunksFrom: typedQuery<[string, string, string]>(
+      database,
+      "SELECT chunk, owner, checksum FROM chunks WHERE chunk >= +? ORDER BY chunk, owner LIMIT 4",
+      "ttt",
+      2,
+    ),
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
     chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM chunks WHERE chunk = ?"),

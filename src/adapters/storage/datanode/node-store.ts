@@ -45,6 +45,7 @@ import { GarbageTables } from "./garbage-tables.ts";
 import { HintTable } from "./hint-table.ts";
 import { KnownDamage } from "./known-damage.ts";
 import { LoggedChanges } from "./logged-changes.ts";
+import { MetaSums } from "./meta-sums.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements } from "./node-schema.ts";
@@ -131,6 +132,7 @@ export class SqliteNodeStore implements NodeStore {
   #committing: NodeCommit | undefined;
   /** The sequence at the last call of `maintain`. */
   #maintainedSequence = 0;
+  #hasCommitted = false;
   #isClosed = false;
 
   /**
@@ -166,8 +168,11 @@ export class SqliteNodeStore implements NodeStore {
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
+    const metaSums = new MetaSums(database, this.#sql);
+    metaSums.verify();
     this.#meta = new NodeMeta(database, this.#sql, diskId);
     this.#damage = new KnownDamage(database, this.#sql);
+    if (metaSums.isWrong("indexed")) this.#damage.note("paths", "its last sequence does not match its checksum");
     this.#sums = new SumTable(database, this.#sql, this.#damage);
     this.#rows = new VerifiedRows(database, this.#sums, this.#damage);
     const lastRow = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
@@ -185,6 +190,7 @@ export class SqliteNodeStore implements NodeStore {
       hints: new HintTable(database),
       counter: new ChunkCounter(database, this.#sql),
       meta: this.#meta,
+      metaSums,
       rows: this.#rows,
       sums: this.#sums,
       damage: this.#damage,
@@ -212,7 +218,7 @@ export class SqliteNodeStore implements NodeStore {
       nowMs,
     );
     for (let step = 0; step < OPENING_STEPS; step += 1) this.#scanIndexes();
-    const marks = this.#sql.meta.row("chosen")?.[0];
+    const marks = metaSums.isWrong("chosen") ? undefined : this.#sql.meta.row("chosen")?.[0];
     this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) => this.#acceptedAfter(after));
     this.#changes = new LoggedChanges(this.#tables, sequence, {
       newest: (path) => this.#newest(path),
@@ -294,7 +300,7 @@ export class SqliteNodeStore implements NodeStore {
     if (known === null) this.#damage.requireReliable(path, undefined);
     if (known !== undefined) return known ?? undefined;
     return this.#lookUp(() => {
-      const sequence = this.#index.newest(path);
+      const sequence = this.#index.confirmedNewest(path);
       const row = sequence === undefined ? undefined : this.#rows.accepted(path, sequence, "head");
       return this.#cache.keep(path, row === undefined ? null : this.#decoded(row)) ?? undefined;
     });
@@ -307,7 +313,7 @@ export class SqliteNodeStore implements NodeStore {
     if (known === null) return undefined;
     if (known !== undefined && hasContent(known)) return known;
     return this.#lookUp(() => {
-      const sequence = known?.sequence ?? this.#index.newest(path);
+      const sequence = known?.sequence ?? this.#index.confirmedNewest(path);
       if (sequence === undefined) {
         this.#cache.keep(path, null);
         return undefined;
@@ -375,7 +381,7 @@ export class SqliteNodeStore implements NodeStore {
     const totals = this.#totals;
     if (this.#checkpointing !== undefined) await this.#checkpointing;
     this.#tryWrite(() => this.#index.foldBeforeCommit(this.#totals, writes.accepts.length));
-    if (this.#sums.isWorthSaving) this.#tryWrite(() => this.#sums.save());
+    if (this.#sums.isWorthSaving && this.#tryWrite(() => this.#sums.save())) this.#saveMetaSums();
     if (!this.#damage.isEmpty) {
       this.#care.beforeCommit(writes.accepts.length);
       this.#tryWrite(() => this.#damage.save());
@@ -401,6 +407,7 @@ export class SqliteNodeStore implements NodeStore {
     for (const { before } of commit.accepted) if (before !== undefined) this.#damage.clearRow(before);
     this.#recounted &&= withGrowth(this.#recounted, commit.growth);
     this.#meta.keep(writes);
+    this.#hasCommitted = true;
   }
 
   /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
@@ -483,9 +490,9 @@ export class SqliteNodeStore implements NodeStore {
     return this.#changes.after(sequence, this.#totals.sequence, limit);
   }
 
-  pathsAfter(after: string, limit: number): readonly Path[] {
+  pathsAfter(after: string, limit: number, verifiesAll = false): readonly Path[] {
     assert(this.#committing === undefined, "files are only scanned between commits");
-    return this.#damage.guard("paths", () => this.#index.pathsAfter(after, limit));
+    return this.#damage.guard("paths", () => this.#index.pathsAfter(after, limit, verifiesAll));
   }
 
   held(path: Path): HeldFile | undefined {
@@ -542,6 +549,10 @@ export class SqliteNodeStore implements NodeStore {
     const rows = this.#damage.guard("chunks", () => this.#chunks.rowsOf(chunk, limit));
     const coming = this.#committing?.newChunks;
     return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
+  }
+
+  mayHideOwner(row: ChunkRow): boolean {
+    return this.#damage.attempt("chunks", () => this.#chunks.mayHideOwner(row)) ?? true;
   }
 
   stripeOf(chunk: ChunkId): StripeRow | undefined {
@@ -665,6 +676,7 @@ export class SqliteNodeStore implements NodeStore {
       if (this.#hasUnsavedTotals) this.#saveTotals();
       if (isIdle) this.#index.foldWhileIdle(this.#totals);
     });
+    this.#saveMetaSums();
     if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();
@@ -679,9 +691,14 @@ export class SqliteNodeStore implements NodeStore {
       if (this.#marks.unsaved) this.#tryWrite(() => this.#saveMarks()); // losing the marks only costs time
       this.#tryWrite(() => this.#sums.save());
       this.#tryWrite(() => this.#damage.save());
+      if (this.#hasCommitted) this.#saveMetaSums();
     } finally {
       this.#database.close();
     }
+  }
+
+  #saveMetaSums(): void {
+    if (this.#hasRoom) this.#tryWrite(() => this.#tables.metaSums.save());
   }
 
   #saveTotals(): void {

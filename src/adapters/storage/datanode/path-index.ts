@@ -15,6 +15,7 @@
  */
 import type { Path } from "../../../core/base/ids.ts";
 import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
+import { isArchivedName, isInternalName } from "../../../core/base/register-name.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { MIB } from "../../../core/limits.ts";
 import { highestSequence, type VersionRow } from "../commit-rules.ts";
@@ -23,6 +24,7 @@ import type { Database } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
 import type { KnownDamage } from "./known-damage.ts";
 import { PathFilter } from "./path-filter.ts";
+import { PathNeighbours } from "./path-neighbours.ts";
 import { setTableAside } from "./set-aside-tables.ts";
 import { typedQuery } from "./typed-rows.ts";
 import type { VerifiedRow, VerifiedRows } from "./verified-rows.ts";
@@ -31,6 +33,10 @@ import type { VerifiedRow, VerifiedRows } from "./verified-rows.ts";
 const INDEXED = "indexed";
 /** The key in the `meta` table that stores the number of files in the `paths` table. */
 const INDEXED_FILES = "indexed-files";
+/** The same for `rebuilt_paths`, during a rebuild. */
+const REBUILT_FILES = "rebuilt-files";
+/** With this many files whose entries are known to be missing, no entry of the table is believed. */
+const UNINDEXED_MAX = 16_384;
 /** When the store is idle, an eighth of the young rows is enough for a move to the table. */
 const IDLE_SHARE = 8;
 /** A fold begins when there is one young row for this many files, so that about ten rows share a page of the table. */
@@ -70,7 +76,7 @@ export const PATH_INDEX_TRIGGERS = `
     UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
   END;`;
 
-/** A rebuild reads the rows in order. These triggers pass on what changes behind it. They end with the process. */
+/** A rebuild reads the rows in order. These triggers pass on what changes behind it, and count the files. They end with the process. */
 const BEGIN_REBUILD = `
   CREATE TABLE rebuilt_paths (path TEXT NOT NULL, sequence INTEGER NOT NULL, random TEXT NOT NULL, PRIMARY KEY (path, sequence)) STRICT, WITHOUT ROWID;
   CREATE TEMP TRIGGER rebuild_deleted AFTER DELETE ON main.accepted BEGIN
@@ -78,8 +84,19 @@ const BEGIN_REBUILD = `
   END;
   CREATE TEMP TRIGGER rebuild_prepended AFTER INSERT ON main.accepted WHEN new.sequence < 0 BEGIN
     INSERT OR REPLACE INTO rebuilt_paths VALUES (new.path, new.sequence, new.random);
+  END;
+  INSERT OR REPLACE INTO meta VALUES ('${REBUILT_FILES}', 0);
+  CREATE TEMP TRIGGER rebuild_counted BEFORE INSERT ON main.rebuilt_paths
+  WHEN NOT EXISTS (SELECT 1 FROM rebuilt_paths WHERE path = new.path) BEGIN
+    UPDATE meta SET value = value + 1 WHERE name = '${REBUILT_FILES}';
+  END;
+  CREATE TEMP TRIGGER rebuild_uncounted AFTER DELETE ON main.rebuilt_paths
+  WHEN NOT EXISTS (SELECT 1 FROM rebuilt_paths WHERE path = old.path) BEGIN
+    UPDATE meta SET value = value - 1 WHERE name = '${REBUILT_FILES}';
   END;`;
-const END_REBUILD = "DROP TRIGGER IF EXISTS rebuild_deleted; DROP TRIGGER IF EXISTS rebuild_prepended;";
+const END_REBUILD = ["deleted", "prepended", "counted", "uncounted"]
+  .map((name) => `DROP TRIGGER IF EXISTS rebuild_${name};`)
+  .join("");
 
 interface StoreSize {
   /** The highest sequence in use. */
@@ -96,13 +113,12 @@ interface Fold extends StoreSize {
 
 function statements(database: Database) {
   return {
-    rows: typedQuery<[number, string]>(database, "SELECT sequence, random FROM paths WHERE path = ?", "it"),
+    rows: typedQuery<[number, string]>(database, "SELECT sequence, random FROM paths WHERE path = ?", "it", 1),
     rowsOf: typedQuery<[number]>(database, "SELECT sequence FROM paths WHERE path = ? AND random = ?", "i"),
     insert: database.prepare<[]>("INSERT OR REPLACE INTO paths VALUES (?, ?, ?)"),
     drop: database.prepare<[]>("DELETE FROM accepted WHERE sequence = ?"),
     pathsAfter: typedQuery<[Path]>(database, "SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?", "t", 1),
     entry: typedQuery<[string]>(database, "SELECT random FROM paths WHERE path = ? AND sequence = ?", "t"),
-    before: typedQuery(database, "SELECT * FROM paths WHERE path < +? ORDER BY path DESC LIMIT 1", "tit"),
     meta: database.prepare<[number]>("SELECT value FROM meta WHERE name = ?"),
     putIndexed: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
   };
@@ -112,6 +128,9 @@ export class PathIndex {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof statements>;
   readonly #damage: KnownDamage;
+  readonly #neighbours: PathNeighbours;
+  /** The files with a row to which no entry leads. Their other entries may lead to an outdated value. */
+  readonly #unindexed = new Set<Path>();
   readonly #youngMax: number;
   /** The rows above `#through`, by file. */
   #young = new JournaledMap<Path, readonly VersionRow[]>();
@@ -138,6 +157,7 @@ export class PathIndex {
     this.#database = database;
     this.#youngMax = youngMax;
     this.#sql = statements(database);
+    this.#neighbours = new PathNeighbours(database, stored);
     this.#through = Math.min(last, storedCount(this.#sql.meta.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
     for (const [path, rows] of Map.groupBy(stored.young(this.#through, last), (row) => row.path))
       this.#changeYoung(path, () => rows.map(({ sequence, operationId }) => ({ sequence, operationId })));
@@ -170,7 +190,7 @@ export class PathIndex {
 
   #tablePaths(after: string, limit: number): readonly [Path][] {
     const rows = this.#sql.pathsAfter.rows(after, limit);
-    this.#sql.before.row(after); // a search that a malformed entry has misled ends next to that entry
+    this.#neighbours.before(after); // a search that a malformed entry has misled ends next to that entry
     return rows;
   }
 
@@ -202,6 +222,17 @@ export class PathIndex {
     return newest;
   }
 
+  /** Like `newest`, but also looks for a damaged entry that would hide the value. Use it for values that are served. */
+  confirmedNewest(path: Path): number | undefined {
+    const newest = this.newest(path);
+    if (this.#damage.has("paths") && (this.#unindexed.has(path) || this.#unindexed.size >= UNINDEXED_MAX))
+      throw this.#damage.refusal(`the index of paths may not know all records of ${path}`);
+    // The filter is filled from the table, so it has the same wrong paths.
+    if (!this.#young.now.has(path) && (protectsOthers(path) || this.#mayBeInTable(path)))
+      this.#damage.guard("paths", () => this.#neighbours.confirmNewest(path, newest));
+    return newest;
+  }
+
   /** Returns whether the index leads to a stored row, and records the damage if it does not. */
   verify({ path, sequence, operationId }: VerifiedRow): boolean {
     if (this.isTrimmed(sequence)) return true;
@@ -209,8 +240,10 @@ export class PathIndex {
       sequence > this.#through
         ? this.#young.now.get(path)?.find((row) => row.sequence === sequence)?.operationId
         : this.#mayBeInTable(path) && this.#damage.attempt("paths", () => this.#sql.entry.row(path, sequence)?.[0]);
-    if (found !== operationId) this.#damage.note("paths", `no entry leads to a record of ${path}`);
-    return found === operationId;
+    if (found === operationId) return true;
+    this.#damage.note("paths", `no entry leads to a record of ${path}`);
+    if (this.#unindexed.size < UNINDEXED_MAX) this.#unindexed.add(path);
+    return false;
   }
 
   /** Whether `newest` has to read the table. */
@@ -219,9 +252,11 @@ export class PathIndex {
   }
 
   /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
-  pathsAfter(after: string, limit: number): readonly Path[] {
+  pathsAfter(after: string, limit: number, verifiesAll: boolean): readonly Path[] {
     if (this.#damage.has("paths")) throw this.#damage.refusal("the index of paths cannot list all files");
     const old = this.#tablePaths(after, limit).map(([path]) => path);
+    for (const path of [this.#neighbours.before(after)?.[0], ...old])
+      if (path !== undefined && (verifiesAll || protectsOthers(path))) this.#neighbours.confirmListed(path);
     const to = old.length < limit ? undefined : old.at(-1);
     const young: Path[] = [];
     const shared = to === undefined ? "" : sharedPrefix(after, to); // all paths in between share it, and it is quick to check
@@ -363,12 +398,14 @@ export class PathIndex {
     this.transaction(() => {
       database.exec(`${END_REBUILD} DROP TRIGGER unindex; DROP TRIGGER count_file; DROP TRIGGER uncount_file`);
       setTableAside(database, "paths");
-      database.exec(`ALTER TABLE rebuilt_paths RENAME TO paths; DELETE FROM meta WHERE name = '${INDEXED_FILES}'`);
+      database.exec("ALTER TABLE rebuilt_paths RENAME TO paths");
+      database.exec(`UPDATE OR REPLACE meta SET name = '${INDEXED_FILES}' WHERE name = '${REBUILT_FILES}'`);
       database.exec(PATH_INDEX_TRIGGERS);
       this.#sql.putIndexed.run(INDEXED, last);
     }, 3 * database.pageBytes);
     this.changeCount += 1;
     this.#filledThrough = undefined;
+    this.#unindexed.clear();
     this.#forgetYoungThrough(last);
   }
 
@@ -386,7 +423,7 @@ export class PathIndex {
   #tableRows(path: Path): VersionRow[] {
     if (!this.#mayBeInTable(path)) return [];
     const entries = this.#damage.guard("paths", () => this.#sql.rows.rows(path));
-    if (entries.length === 0) this.#damage.guard("paths", () => this.#sql.before.row(path)); // as in #tablePaths
+    if (entries.length === 0) this.#damage.guard("paths", () => this.#neighbours.before(path)); // as in #tablePaths
     const rows = entries.filter(([sequence]) => this.#isVisible(sequence));
     return rows.map(([sequence, operationId]) => ({ sequence, operationId }));
   }
@@ -419,6 +456,11 @@ export class PathIndex {
     this.#youngRows += after.length - before.length;
     this.#youngBytes += (after.length - before.length) * (YOUNG_ROW_BYTES + path.length);
   }
+}
+
+/** If settings, users or an upload seemed absent, other data could be deleted or published. */
+function protectsOthers(path: Path): boolean {
+  return isInternalName(path) && !isArchivedName(path);
 }
 
 function sharedPrefix(a: string, b: string): string {

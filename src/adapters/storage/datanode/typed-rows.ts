@@ -62,6 +62,13 @@ export function* tablePages<Row extends readonly SqlValue[]>(
   }
 }
 
+/** Whether `stored` may be `wanted` with one wrong byte. That changes one character, which has up to two code units. */
+export function isNearlyEqual(wanted: string, stored: string): boolean {
+  let same = 0;
+  while (same < wanted.length && wanted[same] === stored[same]) same += 1;
+  return stored.endsWith(wanted.slice(same + 2));
+}
+
 function hasType(value: unknown, type: string | undefined): boolean {
   if (type === "t") return typeof value === "string";
   if (type === "i") return typeof value === "number";

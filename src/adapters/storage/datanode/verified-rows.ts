@@ -73,6 +73,12 @@ export class VerifiedRows {
     return undefined;
   }
 
+  /** Whether the checksums show that a row belongs to another file. */
+  hasOtherPath(sequence: number, path: Path): boolean {
+    const owner = this.#sums.of(sequence)?.[0];
+    return owner !== undefined && owner !== pathSum(path);
+  }
+
   #isSummed(sequence: number): boolean {
     return sequence <= this.#sums.through && !this.#damage.has("tables");
   }

@@ -1,12 +1,12 @@
 /** Opens the files of a database for reading without SQLite, and decides whether its write-ahead log counts. */
 import { readFileSync } from "node:fs";
 import type { SealingKey } from "../files/sealing-key.ts";
+import type { Value } from "../pages/cells.ts";
+import { FailingFile } from "../pages/failing-file.ts";
+import { type Pages, pagesOf } from "../pages/pages.ts";
 import { lostItsLog } from "../sqlite/open-mark.ts";
 import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
-import type { Value } from "./cells.ts";
-import { FailingFile } from "./failing-file.ts";
 import { PageScan } from "./page-scan.ts";
-import { type Pages, pagesOf } from "./pages.ts";
 
 export function* rowsOf(pages: Pages, table: string): Generator<readonly Value[], undefined> {
   for (const found of new PageScan(pages).reachable([table])) if (found.type === "row" && !found.isSuspect) yield found.values;

@@ -5,8 +5,8 @@
  * Each page is parsed once as part of a tree, and once as part of a long row, so a scan ends whatever the pages hold. It needs
  * one byte of memory for each page.
  */
-import { type Cell, cellAt, parsePage, TABLE_INTERIOR, TABLE_LEAF, type TreePage, type Value, valuesOf } from "./cells.ts";
-import type { Pages } from "./pages.ts";
+import { type Cell, cellAt, parsePage, TABLE_INTERIOR, TABLE_LEAF, type TreePage, type Value, valuesOf } from "../pages/cells.ts";
+import type { Pages } from "../pages/pages.ts";
 
 const FILE_HEADER_BYTES = 100;
 const [PAGE_COUNT_OFFSET, FIRST_TRUNK_OFFSET, FREE_COUNT_OFFSET] = [28, 32, 36];

@@ -47,8 +47,9 @@ export async function rebuild(parts: RebuildParts): Promise<Rebuilt> {
   const { clusterId, diskId, node } = dataDir.identity;
   const copier = new RowCopier(bench);
   await scanAll(parts, "reading the indexes", (found) => copier.takeIndexRow(found));
+  copier.dropWrongValues();
   const [own, issued] = [readableMap(copier.meta.get("map"), clusterId), newestMapOf(superNodes)];
-  // A map has no checksum, so the SuperNode's copy of the same version is the safer one.
+  // A map may have no checksum, so the SuperNode's copy of the same version is the safer one.
   const map = own && (own.version !== issued?.version || own.generation !== issued.generation) ? own : issued;
   parts.checkMap(map);
   const scan = await scanAll(parts, "copying the intact records", (found) => copier.takeRecord(found));

@@ -4,12 +4,14 @@
  */
 import { checksumOf } from "../../../core/base/checksum.ts";
 import { isRegisterName } from "../../../core/base/register-name.ts";
+import { PARTITIONS } from "../../../core/limits.ts";
 import { isInline } from "../../../core/register/head.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
+import { contradicts, ERASURES, sumName } from "../datanode/meta-sums.ts";
 import { areIntact, judge, type SummedRow, sumsOf } from "../datanode/row-sums.ts";
+import type { Value } from "../pages/cells.ts";
 import { isCount } from "../stored-values.ts";
-import type { Value } from "./cells.ts";
 import { subjectOf } from "./loss.ts";
 import type { Found, FoundRow, Place } from "./page-scan.ts";
 import type { Workbench } from "./workbench.ts";
@@ -106,6 +108,15 @@ export class RowCopier {
     if (table === "paths") this.#bench.run(INSERT_OLD_PATH, first, second);
     if (table === "erased") this.#bench.run("INSERT OR IGNORE INTO erased_paths VALUES (?, ?, ?)", second, first, fourth);
     if (table === "meta" && !this.meta.has(String(first)) && this.meta.size < META_ROWS_MAX) this.meta.set(String(first), second);
+  }
+
+  /** After the first scan, treats the values that do not match their checksums as lost. */
+  dropWrongValues(): void {
+    for (const [name, value] of this.meta) if (contradicts(this.meta.get(sumName(name)), [[value]])) this.meta.delete(name);
+    // If rows are missing, that explains the wrong checksum.
+    if (this.damagedTables.has(ERASURES)) return;
+    const erasures = [...this.#bench.rows("SELECT * FROM erasures LIMIT ?", PARTITIONS)];
+    if (contradicts(this.meta.get(sumName(ERASURES)), erasures)) this.#bench.run("DELETE FROM erasures");
   }
 
   /** The second scan takes the rows of `accepted`. */

@@ -12,10 +12,10 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
+import { FailingFile } from "../pages/failing-file.ts";
 import { SALVAGE_PLAN } from "../salvage-advice.ts";
 import { deleteDatabase } from "../sqlite/replaceable.ts";
 import { copyPermissions } from "../sqlite/rewrite.ts";
-import { FailingFile } from "./failing-file.ts";
 import { CATALOGUE, OLD_CATALOGUE } from "./supernode-records.ts";
 
 const Plan = v.object({

@@ -30,16 +30,27 @@ function hasChecksum(before: Buffer, parts: readonly Buffer[], stored: Buffer): 
   return a === stored.readInt32BE(0) && b === stored.readInt32BE(4);
 }
 
-export function readLogFrames(log: ByteSource, pageBytes: number): LogFrames {
+interface Frame {
+  readonly number: number;
+  readonly page: Buffer;
+  /** The offset of the page in the log. */
+  readonly offset: number;
+  /** The size of the database in pages if this frame ends a transaction, or else 0. */
+  readonly countAfter: number;
+  readonly isIntact: boolean;
+  /** False for the remains of an earlier log. */
+  readonly isOurs: boolean;
+  /** Whether the header of the whole log is intact. */
+  readonly hasHeader: boolean;
+}
+
+export function* framesOf(log: ByteSource, pageBytes: number): Generator<Frame, undefined> {
   const frameBytes = FRAME_HEADER_BYTES + pageBytes;
-  if (log.sizeBytes < HEADER_BYTES + frameBytes) return NO_FRAMES;
   const header = log.read(0, HEADER_BYTES);
   let before = header.subarray(24);
   const hasHeader = header[0] !== 0 && hasChecksum(Buffer.alloc(8), [header.subarray(0, 24)], before);
   // The salt tells this log's frames from those of earlier logs, which follow them in the file.
   let salt = hasHeader ? header.subarray(16, 24) : undefined;
-  const [offsets, pending] = [new Map<number, number>(), new Map<number, number>()];
-  let [pageCount, isDamaged, hasSkipped] = [0, !hasHeader, false];
   for (let start = HEADER_BYTES; start + frameBytes <= log.sizeBytes; start += frameBytes) {
     const frame = log.read(start, frameBytes);
     const [number, countAfter, stored] = [frame.readUInt32BE(0), frame.readUInt32BE(4), frame.subarray(16, 24)];
@@ -47,13 +58,23 @@ export function readLogFrames(log: ByteSource, pageBytes: number): LogFrames {
     before = stored;
     if (isIntact) salt ??= frame.subarray(8, 16);
     const isOurs = salt?.equals(frame.subarray(8, 16)) === true;
+    const [page, offset] = [frame.subarray(FRAME_HEADER_BYTES), start + FRAME_HEADER_BYTES];
+    yield { number, page, offset, countAfter, isIntact, isOurs, hasHeader };
+  }
+}
+
+export function readLogFrames(log: ByteSource, pageBytes: number): LogFrames {
+  const [offsets, pending] = [new Map<number, number>(), new Map<number, number>()];
+  let [pageCount, isDamaged, hasSkipped] = [0, false, false];
+  for (const { number, offset, countAfter, isIntact, isOurs, hasHeader } of framesOf(log, pageBytes)) {
+    isDamaged ||= !hasHeader;
     // A damaged copy is of more use than an outdated one, because its rows are verified one by one.
-    if (isOurs) pending.set(number, start + FRAME_HEADER_BYTES);
+    if (isOurs) pending.set(number, offset);
     // A power loss can also tear the last transaction, but then it was not acknowledged. The two cases look alike.
     if (isOurs && !isIntact && countAfter > 0) isDamaged = true;
     if (!isOurs || !isIntact) hasSkipped = true;
     else if (countAfter > 0) {
-      for (const [page, offset] of pending) offsets.set(page, offset);
+      for (const [page, start] of pending) offsets.set(page, start);
       pending.clear();
       pageCount = countAfter;
       isDamaged ||= hasSkipped;

@@ -14,17 +14,23 @@ export interface Pages {
   read(number: number): Buffer;
 }
 
+/** The returned function decrypts a stored page in place, and returns its usable bytes. */
+export function pageDecoder(key: SealingKey | undefined): (number: number, page: Buffer) => Buffer {
+  if (key === undefined) return (_, page) => page;
+  const secret = Buffer.from(key.derived("database"));
+  return (number, page) => (decryptPage(secret, number, page) ? page : page.fill(0)).subarray(0, -CIPHER_RESERVED_BYTES);
+}
+
 /** The caller names the page size, because the header may be damaged. */
 export function pagesOf(file: ByteSource, log: ByteSource | undefined, pageBytes: number, key: SealingKey | undefined): Pages {
   const frames = log === undefined ? NO_FRAMES : readLogFrames(log, pageBytes);
-  const secret = key && Buffer.from(key.derived("database"));
-  const usableBytes = pageBytes - (secret === undefined ? 0 : CIPHER_RESERVED_BYTES);
+  const decode = pageDecoder(key);
+  const usableBytes = pageBytes - (key === undefined ? 0 : CIPHER_RESERVED_BYTES);
   const inFile = Math.ceil(file.sizeBytes / pageBytes);
   const read = (number: number): Buffer => {
     const offset = frames.offsets.get(number);
     const page = log && offset !== undefined ? log.read(offset, pageBytes) : file.read((number - 1) * pageBytes, pageBytes);
-    if (secret !== undefined && !decryptPage(secret, number, page)) page.fill(0);
-    return page.subarray(0, usableBytes);
+    return decode(number, page);
   };
   return { count: frames.pageCount || inFile, pageBytes, usableBytes, frames, read };
 }
