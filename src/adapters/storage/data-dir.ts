@@ -378,7 +378,8 @@ function checkDatabase(path: string, identity: Identity, key: SealingKey | undef
     if (setAsideLog !== undefined) return setAsideLog; // the whole database was checked for that
     const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || lacksLog || wasCopied(path, LOCK), key);
     refuseNewerFormat(file, format, FORMAT[role]);
-    if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}`);
+    const ifOnlyCopy = role === "datanode" ? `. If no other copy exists, ${salvageCommand(path)} names what is lost` : "";
+    if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}${ifOnlyCopy}`);
     return undefined;
   } catch (error) {
     if (!(error instanceof QdfsError) || !isDamage(error)) throw withDamageAdvice(error, path, identity);

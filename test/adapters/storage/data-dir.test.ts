@@ -167,6 +167,12 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
         for (const name of ["node.db", "node.db-wal"]) truncateSync(join(path, name), 0);
       },
     },
+    "a member with an empty database that may be the only copy": {
+      reason: "qdfs salvage",
+      prepare: (path) => {
+        for (const name of ["node.db", "node.db-wal"]) truncateSync(join(path, name), 0);
+      },
+    },
     "a member that was killed, without the log of its database": {
       reason: "node.db-wal is missing, and with it data that was not in node.db yet: this node has lost its votes",
       prepare: (path) => rmSync(join(path, "node.db-wal")),
