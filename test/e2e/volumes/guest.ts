@@ -60,7 +60,8 @@ export class Nas extends Guest {
     await this.run(`
       mkdir -p /etc/samba /var/lib/samba/private /var/{log,cache}/samba /run/samba
       printf '%s\\n' [global] 'map to guest = bad user' 'load printers = no' \\
-        [share] 'path = /disk/share' 'guest ok = yes' 'read only = no' >/etc/samba/smb.conf
+        [share] 'path = /disk/share' 'guest ok = yes' 'read only = no' \\
+        'force create mode = 666' 'force directory mode = 777' >/etc/samba/smb.conf
       smbd --daemon; socat /dev/null TCP:127.0.0.1:445,retry=60`);
   }
 
