@@ -296,10 +296,12 @@ test("a flipped bit in paths hides no settings, and no file from a verified list
   await add({ accepts: [acceptOf("bucket /photos", 6001), acceptOf("users", 6002)] });
   for (const where of withEachBitFlipped("paths", "bucket /photos", [0, 13]))
     expect(headOf("bucket /photos"), where).toBeOneOf([REFUSED, "head of op-6001"]);
+  // If the entry is out of order, the start has rebuilt the index already.
+  const lists = async (path, after, verifiesAll) => store.pathsAfter(after, 1000, verifiesAll).includes(path);
   for (const where of withEachBitFlipped("paths", "users", [0]))
-    expect(() => store.pathsAfter("user", 9), where).toThrow("damaged");
+    expect(await lists("users", "user", false).catch(codeOf), where).toBeOneOf([true, REFUSED]);
   for (const where of withEachBitFlipped("paths", "/f1509", [5]))
-    expect(() => store.pathsAfter("", 1000, true), where).toThrow("damaged");
+    expect(await lists("/f1509", "", true).catch(codeOf), where).toBeOneOf([true, REFUSED]);
 });
 
 test("a flipped bit in the chunk ID of a copy is noticed before the original goes", async () => {

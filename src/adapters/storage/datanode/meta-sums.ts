@@ -1,6 +1,6 @@
 /**
- * Checksums of the values in `meta` on which the protocol relies, and of the table `erasures`. Each is a row `sum-NAME` of `meta`.
- * Triggers delete it when any release changes the value, and the DataNode adds it again soon afterwards.
+ * Checksums of the values in `meta` on which the protocol relies, and of the table `erasures`. Each is a row `sum-NAME` of
+ * `meta`. Triggers delete it when any release changes the value, and the DataNode adds it again soon afterwards.
  */
 import { type Database, damaged, type SqlValue } from "../sqlite/sqlite.ts";
 import { sumOfRows } from "../sqlite/table-sums.ts";

@@ -76,7 +76,7 @@ export const PATH_INDEX_TRIGGERS = `
     UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
   END;`;
 
-/** A rebuild reads the rows in order. These triggers pass on what changes behind it, and count the files. They end with the process. */
+/** A rebuild reads the rows in order. These temporary triggers pass on what changes behind it, and count the files. */
 const BEGIN_REBUILD = `
   CREATE TABLE rebuilt_paths (path TEXT NOT NULL, sequence INTEGER NOT NULL, random TEXT NOT NULL, PRIMARY KEY (path, sequence)) STRICT, WITHOUT ROWID;
   CREATE TEMP TRIGGER rebuild_deleted AFTER DELETE ON main.accepted BEGIN
@@ -224,6 +224,10 @@ export class PathIndex {
 
   /** Like `newest`, but also looks for a damaged entry that would hide the value. Use it for values that are served. */
   confirmedNewest(path: Path): number | undefined {
+    if (this.#damage.isEmpty && this.needsTable(path)) {
+      const only = this.#damage.guard("paths", () => this.#neighbours.onlySequence(path));
+      if (only !== undefined && this.#isVisible(only)) return only;
+    }
     const newest = this.newest(path);
     if (this.#damage.has("paths") && (this.#unindexed.has(path) || this.#unindexed.size >= UNINDEXED_MAX))
       throw this.#damage.refusal(`the index of paths may not know all records of ${path}`);

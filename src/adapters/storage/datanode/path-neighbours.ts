@@ -17,14 +17,24 @@ export class PathNeighbours {
   readonly #before: Query<Entry>;
   readonly #after: Query<Entry>;
   readonly #at: Query<Entry>;
+  readonly #from: Query<Entry>;
 
   constructor(database: Database, rows: VerifiedRows) {
     this.#database = database;
     this.#rows = rows;
     const select = "SELECT path, sequence FROM paths WHERE";
     this.#at = typedQuery(database, `${select} path = ?`, "ti");
+    this.#from = typedQuery(database, `${select} path >= +? ORDER BY path, sequence LIMIT 2`, "ti");
     this.#before = typedQuery(database, `${select} path < +? ORDER BY path DESC, sequence DESC LIMIT 2`, "ti");
     this.#after = typedQuery(database, `${select} (path, sequence) > (+?, +?) ORDER BY path, sequence LIMIT 2`, "ti", 2);
+  }
+
+  /** Finds and confirms the sequence of a file with a single search, if the file has exactly one entry, as most have. */
+  onlySequence(path: Path): number | undefined {
+    const [own, next] = this.#from.rows(path);
+    if (own?.[0] !== path || next?.[0] === path) return undefined;
+    if (next !== undefined && next[1] > own[1] && isNearlyEqual(path, next[0])) this.#verify(next);
+    return own[1];
   }
 
   /** Checks that the file has no entry above `newest`. Only similar entries are verified, because each may cost a seek. */
