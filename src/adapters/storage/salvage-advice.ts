@@ -21,7 +21,7 @@ export function adviseOnDamage(dataDir: string, { node, dataKey }: Identity): st
   const command = `${salvageCommand(dataDir)}${dataKey === undefined ? "" : " with the server's --key-file"}`;
   const salvage = `stop the server, and run ${command}, which rescues the intact records and names what is lost`;
   if (isOnlyDisk) return `To repair the database, ${salvage}`;
-  return `Only if other DataNodes have its data, use an empty directory in its place, and run \`qdfs replace ${nodeName(node)}\`. Otherwise ${salvage}`;
+  return `Only if other DataNodes have its data, use an empty directory in its place, and run \`${shellCommand`qdfs replace ${nodeName(node)}`}\`. Otherwise ${salvage}`;
 }
 
 /** Adds the advice to an error about a damaged or unreadable node.db. Other errors are returned unchanged. */

@@ -1,9 +1,11 @@
 /** The progress and the results of `qdfs salvage`, for people. */
+
 import type { DataDir } from "../../adapters/storage/data-dir.ts";
 import type { Loss } from "../../adapters/storage/salvage/loss.ts";
 import type { RunStep } from "../../adapters/storage/salvage/rebuild.ts";
 import type { SalvageResult } from "../../adapters/storage/salvage/salvage.ts";
 import { nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { andList, oneLine } from "../../core/base/text.ts";
 import { formatCount } from "../../core/base/units.ts";
 import type { Output } from "./output.ts";
@@ -51,7 +53,9 @@ export function formatSalvage({ key, identity }: DataDir, result: SalvageResult)
   const isComplete = losses === 0 && unknown.length === 0;
   const lines = [`Intact records: ${formatCount(records)}. Named losses: ${formatCount(losses)}`, ...unknown, ...notes];
   if (needs.includes("--accept-loss"))
-    lines.push(`If other disks have intact copies, use \`qdfs replace ${nodeName(identity.node)}\` instead, which loses nothing`);
+    lines.push(
+      `If other disks have intact copies, use \`${shellCommand`qdfs replace ${nodeName(identity.node)}`}\` instead, which loses nothing`,
+    );
   if (changed) {
     lines.push(`The new database is in place. The original is in ${original}`);
     if (losses > 0)

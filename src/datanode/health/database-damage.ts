@@ -1,6 +1,8 @@
 /** What a DataNode does about known damage of its database: it raises an alarm, and deletes nothing on its word (P66). */
+
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { hasOnlyCopies } from "../../core/cluster/map/standing.ts";
 import { DAMAGED_PARTS, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
@@ -28,7 +30,7 @@ export function updateDamageAlarm(store: NodeStore, alarms: Alarms, map: Cluster
 
 function wayOut(part: DamagedPart, map: ClusterMap, self: NodeNumber): string {
   if (!hasOnlyCopies(map, self))
-    return `If this alarm stays after \`qdfs scrub\`, rebuild the disk from the other replicas with \`qdfs replace ${nodeName(self)}\``;
+    return `If this alarm stays after \`qdfs scrub\`, rebuild the disk from the other replicas with \`${shellCommand`qdfs replace ${nodeName(self)}`}\``;
   const first = part === "records" ? "Restore single files with `qdfs restore-backup --replace-damaged`" : "Run `qdfs scrub`";
   return `${first}. If this alarm stays, stop the server and run \`qdfs salvage DIR\``;
 }

@@ -1,8 +1,10 @@
 /** Replaces the damaged database of a stopped DataNode with one that has its intact records (docs/internals/salvage.md). */
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { isReplica, replicasOf } from "../../../core/cluster/map/map.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
@@ -163,7 +165,7 @@ function refusalOfReplica({ path, identity: { node } }: DataDir, map: ClusterMap
       : `other disks hold copies of the data in ${path}`;
   return new QdfsError("WRONG_STATE", `${why}. A salvage could undo writes that they have. Nothing was changed`, {
     path,
-    hint: `keep this directory, start the server with an empty one in its place, and run \`qdfs replace ${nodeName(node)}\`. Only if the other copies are lost or damaged, too, add --accept-loss`,
+    hint: `keep this directory, start the server with an empty one in its place, and run \`${shellCommand`qdfs replace ${nodeName(node)}`}\`. Only if the other copies are lost or damaged, too, add --accept-loss`,
   });
 }
 
