@@ -91,8 +91,8 @@ test("a replica neither lists nor takes data for another configuration than its 
 
 test("an inventory omits no file if long names do not fit into one answer", async () => {
   const paths = Array.from({ length: 500 }, (_, at) => `/${100 + at}`.padEnd(1_000, "x"));
-  const store = { pathsAfter: (after) => paths.filter((path) => path > after) };
-  const service = new InventoryService(store, { map: { partitions: [{}] }, checkPartition: () => {} }, replica);
+  const store = { pathsAfter: (after) => paths.filter((path) => path > after), damage: () => [] };
+  const service = new InventoryService(store, { map: { partitions: [{ sets: [{ r: 2 }] }] }, checkPartition: () => {} }, replica);
   const first = (await scanOf(service, "")).scanned;
   const second = (await scanOf(service, first.next)).scanned;
   expect(first.paths.length).toBeLessThan(paths.length);

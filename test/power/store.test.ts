@@ -308,7 +308,10 @@ for (const [file, loss, life] of LONG ? LOSSES : LOSSES.slice(0, 1)) {
     for (const seed of [1, 2, 3, 4]) {
       await using disks = new PowerDisks();
       disks.flushes(file, "lies");
-      await losePower(disks, seed, life(seed)).catch((error: unknown) => losses.push(messageOf(error)));
+      const lived = life(seed);
+      // A lost flush can also tear the database while it is created, which loses nothing that was acknowledged.
+      const check: Life["check"] = (data, acknowledged) => (acknowledged < 0 ? undefined : lived.check(data, acknowledged));
+      await losePower(disks, seed, { ...lived, check }).catch((error: unknown) => losses.push(messageOf(error)));
       if (losses.length > 0) break;
     }
     expect(losses).toEqual([expect.stringMatching(loss)]);

@@ -44,6 +44,7 @@ test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its pe
     usage: () => ({ bytes: rows * rowBytes * reportedShare }),
     shardUsage: () => ({ shards: 0 }),
     chunksAfter: () => [],
+    damage: () => [],
     rowsAfter: (after: number) => {
       access();
       return after >= rows ? [] : [{ sequence: Math.max(0, after) + 1, head: { length: rowBytes } }];
