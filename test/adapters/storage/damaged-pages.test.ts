@@ -274,10 +274,10 @@ function* withEachBitFlipped(table: string, text: string, offsets: readonly numb
 
 test.each(["op-6001", "op-6002"])("a flipped bit in the entry of %s does not bring an older version back", async (operation) => {
   await fill();
-  await add({ accepts: [acceptOf("/f1500", 6001)] }, { accepts: [acceptOf("/f1500", 6002)] });
+  await add(...[6000, 6001, 6002].map((counter) => ({ accepts: [acceptOf("/f1500.b", counter)] })));
   for (const where of withEachBitFlipped("paths", operation, [-1, -2, -3, -6])) {
-    expect(headOf("/f1500"), where).toBeOneOf([REFUSED, "head of op-6002"]);
-    expect([check(), headOf("/f1500")], where).toEqual([[], "head of op-6002"]);
+    expect(headOf("/f1500.b"), where).toBeOneOf([REFUSED, "head of op-6002"]);
+    expect([check(), headOf("/f1500.b")], where).toEqual([[], "head of op-6002"]);
   }
 });
 
