@@ -80,6 +80,8 @@ export interface DataNodeParts {
   readonly rebalanceBytesPerSec?: number | undefined;
   /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;
+  /** Reports of a start without the write-ahead log. */
+  readonly missingLogNotes?: (() => readonly string[]) | undefined;
   /** Reports of databases that another program has replaced while they were open. */
   readonly replacementNotes?: (() => readonly string[]) | undefined;
   /** Whether the volume refuses new files, whatever free space it reports. */

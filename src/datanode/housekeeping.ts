@@ -51,6 +51,7 @@ export interface HousekeepingParts extends LostMarksParts {
   readonly load: LoadMeter;
   readonly ownHealth: OwnHealth;
   readonly audit?: AuditLog | undefined;
+  readonly missingLogNotes?: (() => readonly string[]) | undefined;
   readonly replacementNotes?: (() => readonly string[]) | undefined;
   readonly refusesFiles?: ((writeCount: number) => boolean) | undefined;
   readonly workers: Workers;
@@ -164,6 +165,7 @@ export class Housekeeping {
     }
     updateDamageAlarm(store, alarms, this.#parts.maps.map, this.#parts.maps.self);
     alarms.set("audit", audit?.trouble ?? "");
+    alarms.set("missing-log", this.#parts.missingLogNotes?.().join(". ") ?? "");
     alarms.set("database-replaced", this.#parts.replacementNotes?.().join(". ") ?? "");
     const lapse = store.fileCopyLapse?.() ?? "";
     alarms.set("file-copy", this.#parts.maps.map.nodes.length === 1 ? lapse : ""); // only a single server can be copied that way

@@ -13,6 +13,7 @@ import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
 import { volumeOf } from "../adapters/storage/files/volume.ts";
 import { withDamageAdvice } from "../adapters/storage/salvage-advice.ts";
+import { watchMissingLogNotes } from "../adapters/storage/sqlite/missing-log.ts";
 import { watchReplacementNotes } from "../adapters/storage/sqlite/replaced-database.ts";
 import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
@@ -207,6 +208,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       rebalanceBytesPerSec: options.rebalanceBytesPerSec,
       stripesSpeed: options.stripesSpeed,
       audit,
+      missingLogNotes: watchMissingLogNotes(dataDir.path),
       replacementNotes: watchReplacementNotes(dataDir.path),
       refusesFiles: watchNewFiles(runtime.clock, dataDir.path),
       callers: gate?.callers,

@@ -36,6 +36,7 @@ import type { SealingKey } from "./files/sealing-key.ts";
 import { volumeOf } from "./files/volume.ts";
 import { refuseDamagedLog } from "./pages/damaged-log.ts";
 import { adviseOnDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
+import { noteMissingLog } from "./sqlite/missing-log.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
 import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
 import { adviseOnLostMap } from "./supernode/lost-map-advice.ts";
@@ -370,6 +371,7 @@ function checkDatabase(path: string, identity: Identity, key: SealingKey | undef
       `${name}-wal is missing, and with it data that was not in ${name} yet: ${lost}. ${ifCopied}${orSalvage}`,
     );
   }
+  if (role === "datanode") noteMissingLog(file, key);
   const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
   try {
     // A file copy of a running server can have such a gap, and is meant to start from the state before it.

@@ -123,6 +123,10 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
       `qdfs help recovery   # check these files. The log of ${node} lists all of them, and its next restart ends this alarm`,
     ],
   },
+  "missing-log": {
+    severity: "critical",
+    fix: () => ["qdfs scrub   # then check the files that were written shortly before the crash or the copy"],
+  },
   "file-copy": {
     severity: "warning",
     fix: () => [

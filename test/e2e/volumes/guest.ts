@@ -56,6 +56,7 @@ export class Nas extends Guest {
       exportfs -r; nfsdcld; rpc.mountd; rpc.nfsd -L ${LEASE_SECONDS} -G ${LEASE_SECONDS} 8; sm-notify -f`);
   }
 
+  /** Without the forced modes, Samba lets a guest create nothing inside its own new directories. */
   async serveSmb(): Promise<void> {
     await this.run(`
       mkdir -p /etc/samba /var/lib/samba/private /var/{log,cache}/samba /run/samba

@@ -23,6 +23,12 @@ async function pool(root: string, options = "cache.files=partial") {
   };
 }
 
+function memoryDisk(path: string, size: string): Disposable {
+  mkdirSync(path);
+  run(["mount", "-t", "tmpfs", "-o", `size=${size}`, "disk", path]);
+  return { [Symbol.dispose]: () => void run(["umount", "--lazy", path]) };
+}
+
 describe.if(LONG && CAN_MOUNT)("on a pool", () => {
   beforeAll(() => installDebian("fuse3", "mergerfs", "attr"));
 
@@ -41,6 +47,19 @@ describe.if(LONG && CAN_MOUNT)("on a pool", () => {
       expect(await rowsIn(volume.data)).toBe(6);
     },
   );
+
+  test.each(["partial", "off", "auto-full"])("with cache.files=%s, a log that moveonenospc moves is kept", async (caching) => {
+    using root = scratch();
+    using _cache = memoryDisk(join(root.path, "cache"), "2m");
+    using _array = memoryDisk(join(root.path, "array"), "50m"); // mergerfs fails to move a file from tmpfs to a real disk
+    await using volume = await pool(root.path, `cache.files=${caching},moveonenospc=true`);
+    await using server = guardedProcess(volume.data);
+    let [puts, answer] = [0, "ok"];
+    for (; answer === "ok" && puts < 100; puts += 1) answer = await server.ask("put");
+    expect(answer).toContain("nothing is lost");
+    await server.ended;
+    expect(await rowsIn(volume.data)).toBe(puts);
+  });
 
   test("inode numbers that merely change stop nothing", async () => {
     using root = scratch();

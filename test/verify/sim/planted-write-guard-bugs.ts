@@ -2,6 +2,7 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 const CLAIMS = "test/adapters/storage/claims.test.ts";
+const MISSING_LOG = "test/adapters/storage/missing-log.test.ts";
 const WRITE_GUARD = "src/adapters/storage/sqlite/write-guard.ts";
 
 export const WRITE_GUARD_BUGS: readonly UnitTestBug[] = [
@@ -18,5 +19,11 @@ export const WRITE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards(WRITE_GUARD, "test/adapters/storage/replaced-database.test.ts", [
     ["a write into a deleted log is acknowledged", "this.#requireInPlace([this.log]);", ""],
     ["an open database is saved into another directory", "if (this.#isRemoved()) throw directoryRemoved(path);", ""],
+  ]),
+  ...disabledGuards("src/adapters/storage/sqlite/sqlite.ts", MISSING_LOG, [
+    ["a log on a missing disk of a pool goes unnoticed", 'this.#expectLog(volume !== "local");', ""],
+  ]),
+  ...disabledGuards("src/adapters/storage/sqlite/log-frames.ts", MISSING_LOG, [
+    ["a mover's copy of an earlier log counts as whole", "if (!headerOf(log).equals(header)) return false;", ""],
   ]),
 ];

@@ -5,13 +5,14 @@
  * A power loss leaves broken frames, too, but only after the last flush. Each transaction that adds records is flushed before the
  * next one begins. So if several of them follow a broken frame, that frame was once intact on the disk.
  */
+
+import { FailingFile } from "../files/failing-file.ts";
 import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { framesOf } from "../sqlite/log-frames.ts";
 import { withReadOnly } from "../sqlite/read-only.ts";
 import { damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { parsePage } from "./cells.ts";
-import { FailingFile } from "./failing-file.ts";
-import { framesOf } from "./log-frames.ts";
 import { pageDecoder } from "./pages.ts";
 
 /** One transaction may be torn, and a stop can write another during its flush. */

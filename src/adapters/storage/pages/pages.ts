@@ -1,7 +1,8 @@
 /** The decrypted pages of a database and its write-ahead log, read without SQLite. */
+
+import type { ByteSource } from "../files/failing-file.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import type { ByteSource } from "./failing-file.ts";
-import { type LogFrames, NO_FRAMES, readLogFrames } from "./log-frames.ts";
+import { type LogFrames, NO_FRAMES, readLogFrames } from "../sqlite/log-frames.ts";
 import { CIPHER_RESERVED_BYTES, decryptPage } from "./page-cipher.ts";
 
 export interface Pages {

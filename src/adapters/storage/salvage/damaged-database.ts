@@ -1,9 +1,11 @@
 /** Opens the files of a database for reading without SQLite, and decides whether its write-ahead log counts. */
 import { readFileSync } from "node:fs";
+import { FailingFile } from "../files/failing-file.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import type { Value } from "../pages/cells.ts";
-import { FailingFile } from "../pages/failing-file.ts";
 import { type Pages, pagesOf } from "../pages/pages.ts";
+import type { LogStamp } from "../sqlite/log-stamp.ts";
+import { looksClosed } from "../sqlite/missing-log.ts";
 import { lostItsLog } from "../sqlite/open-mark.ts";
 import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { PageScan } from "./page-scan.ts";
@@ -12,10 +14,11 @@ export function* rowsOf(pages: Pages, table: string): Generator<readonly Value[]
   for (const found of new PageScan(pages).reachable([table])) if (found.type === "row" && !found.isSuspect) yield found.values;
 }
 
-/** The two numbers of log-stamp.ts. They are NaN if the stamp cannot be read. */
-function stampOf(pages: Pages): { readonly base: number; readonly serial: number } {
-  const found = /^(\d{15}) (\d{15})$/.exec(String(rowsOf(pages, "log_stamp").next().value?.[1]));
-  return { base: Number(found?.[1]), serial: Number(found?.[2]) };
+/** The numbers are NaN if the stamp cannot be read. */
+function stampOf(pages: Pages): LogStamp {
+  const [first, second] = rowsOf(pages, "log_stamp");
+  const found = /^(\d{15}) (\d{15})$/.exec(String(first?.[1]));
+  return { base: Number(found?.[1]), serial: Number(found?.[2]), expectsLog: found !== null && second?.[1] === found[0] };
 }
 
 export class DamagedDatabase {
@@ -32,12 +35,13 @@ export class DamagedDatabase {
     const stated = this.#file.read(16, 2).readUInt16BE(0);
     const pageBytes = [SMALL_PAGE_BYTES, LARGE_PAGE_BYTES].includes(stated) ? stated : usualPageBytes;
     const [alone, logged] = [pagesOf(this.#file, undefined, pageBytes, key), pagesOf(this.#file, this.#log, pageBytes, key)];
-    const [{ serial }, range] = [stampOf(alone), stampOf(logged)];
+    const [{ serial, expectsLog }, range] = [stampOf(alone), stampOf(logged)];
     const isMismatched = serial < range.base || serial > range.serial;
     this.pages = isMismatched ? alone : logged;
     if (isMismatched) this.logProblem = "is from another time than the database";
     else if (logged.frames.isDamaged || this.#log.badSectors.size > 0) this.logProblem = "is damaged";
     else if (lostItsLog(path) && Number(readFileSync(`${path}-open`, "utf8")) !== serial) this.logProblem = "is missing";
+    else if (expectsLog && looksClosed(path)) this.logProblem = "is missing";
   }
 
   get badSectors(): number {

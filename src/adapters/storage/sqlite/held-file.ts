@@ -5,7 +5,7 @@
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
-import { copyOpenFile } from "../files/file-copy.ts";
+import { copyDurably, copyOpenFile } from "../files/file-copy.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import type { Volume } from "../files/volume.ts";
@@ -91,6 +91,12 @@ export class HeldFile {
   saveAs(target: string): number {
     if (!this.isLocal) rewriteFirstByte(this.#file, this.#firstByte); // FUSE then forgets the size of the file at the path
     return copyOpenFile(this.#file, target, this.#seen.mode);
+  }
+
+  /** Copies the file that is at the path now to `target`. */
+  saveReplacementAs(target: string): void {
+    if (!this.isLocal) rewriteFirstByte(this.#file, this.#firstByte); // FUSE then forgets the size of the open file
+    copyDurably(this.path, target);
   }
 }
 

@@ -16,22 +16,26 @@ import { type ReadOnlyOptions, withReadOnly } from "./read-only.ts";
 export interface LogStamp {
   readonly base: number;
   readonly serial: number;
+  /** Whether a log may follow this stamp (missing-log.ts). A second row then repeats the stamp, so any later stamp cancels it. */
+  readonly expectsLog: boolean;
 }
 
 /** The stamp has a fixed length, so SQLite overwrites it in place, within one sector. */
 const STAMP = /^(\d{15}) (\d{15})$/;
 
 /** Must run within a transaction. */
-export function writeStamp(driver: Connection, { base, serial }: LogStamp): void {
+export function writeStamp(driver: Connection, { base, serial, expectsLog }: LogStamp): void {
   const text = [base, serial].map((number) => String(number).padStart(15, "0")).join(" ");
   driver.exec(`CREATE TABLE IF NOT EXISTS log_stamp (id INTEGER PRIMARY KEY, stamp TEXT NOT NULL) STRICT;
     INSERT OR REPLACE INTO log_stamp VALUES (1, '${text}')`);
+  if (expectsLog) driver.exec(`INSERT OR REPLACE INTO log_stamp VALUES (2, '${text}')`);
 }
 
 export function readStamp(driver: Connection): LogStamp | undefined {
   if (driver.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'log_stamp'").get() === undefined) return undefined;
-  const found = STAMP.exec(String(driver.prepare("SELECT stamp FROM log_stamp WHERE id = 1").pluck().get()));
-  return found ? { base: Number(found[1]), serial: Number(found[2]) } : undefined;
+  const row = driver.prepare("SELECT stamp FROM log_stamp WHERE id = ?").pluck();
+  const found = STAMP.exec(String(row.get(1)));
+  return found ? { base: Number(found[1]), serial: Number(found[2]), expectsLog: row.get(2) === found[0] } : undefined;
 }
 
 /** Returns false unless both stamps can be read, and prove that the log is from another time. This changes neither file. */

@@ -24,7 +24,7 @@ import { isOutOfSpace } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { stampWithoutLog } from "./log-stamp.ts";
 
-const markOf = (path: string): string => `${path}-open`;
+export const markOf = (path: string): string => `${path}-open`;
 /** The text has a fixed length, so that it is overwritten in place. */
 const textOf = (serial: number): string => String(serial).padStart(15, "0");
 

@@ -2,21 +2,21 @@
  * Saves a database and its log from their descriptors, after another program has replaced or deleted one of them. That program's
  * copies may lack acknowledged writes. The file `DATABASE-replaced.txt` describes the event for `qdfs doctor`.
  */
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { existsSync, renameSync, rmSync, statSync } from "node:fs";
+import { basename, dirname, resolve } from "node:path";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { POSSIBLE_LOSS, REPLACED_DATABASE } from "../../../core/cluster/health/replaced-database.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
+import { FailingFile } from "../files/failing-file.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
+import { readNote, watchNotes } from "../files/notes.ts";
 import { withReserve } from "../files/reserve.ts";
 import { replaceSmallFile } from "../files/small-file.ts";
 import type { HeldFile } from "./held-file.ts";
+import { headerOf, isWholeLog } from "./log-frames.ts";
 
 const NOTE = "-replaced.txt";
-const NOTE_CHARS_MAX = 1_000;
-/** A running server looks this often whether the operator has deleted a note. */
-const NOTE_CHECK_MS = 30_000;
 
 export interface ReplacedDatabase {
   readonly file: HeldFile;
@@ -56,12 +56,28 @@ function keepEarlierCopy(saved: string): void {
 function makeCheckedCopy({ file, log, loggedBytes, inspect }: ReplacedDatabase, saved: string): void {
   try {
     file.saveAs(saved);
-    if (log.saveAs(`${saved}-wal`) < loggedBytes()) throw new QdfsError("DATA_DIR_UNUSABLE", "the end of the log is unreadable");
+    if (log.saveAs(`${saved}-wal`) < loggedBytes()) saveMovedLog(log, `${saved}-wal`, loggedBytes());
   } catch (error) {
     for (const part of [saved, `${saved}-wal`]) rmSync(part, { force: true });
     throw error;
   }
   inspect(saved, true); // a damaged copy stays, because it may be the only one with the latest writes
+}
+
+/**
+ * With `moveonenospc`, mergerfs moves a file whose disk is full, and redirects only the descriptor that was writing. So SQLite
+ * has continued the log at the path, while `saved` has only its beginning.
+ */
+function saveMovedLog(held: HeldFile, saved: string, loggedBytes: number): void {
+  const header = readLog(saved, headerOf);
+  if (existsSync(held.path)) held.saveReplacementAs(saved);
+  if (!readLog(saved, (log) => isWholeLog(log, header, loggedBytes)))
+    throw new QdfsError("DATA_DIR_UNUSABLE", "the end of the log is unreadable");
+}
+
+function readLog<Result>(path: string, read: (log: FailingFile) => Result): Result {
+  using log = new FailingFile(path);
+  return read(log);
 }
 
 /** The other program's files are kept, because they may be a backup that somebody wanted to restore. */
@@ -77,27 +93,8 @@ function putInPlace({ file, inspect }: ReplacedDatabase, saved: string): void {
   syncDirectoryNow(dirname(path));
 }
 
-/** Returns a function that lists the notes of a data directory. Without notes, that function never touches the disk. */
 export function watchReplacementNotes(directory: string): () => readonly string[] {
-  const paths = readdirSync(directory).flatMap((name) => (name.endsWith(NOTE) ? join(directory, name) : []));
-  let notes = paths.map((path) => ({ path, text: readNote(path) }));
-  let checkedAtMs = performance.now();
-  return () => {
-    if (performance.now() - checkedAtMs >= NOTE_CHECK_MS) {
-      notes = notes.filter(({ path }) => existsSync(path));
-      checkedAtMs = performance.now();
-    }
-    return notes.flatMap(({ text }) => text || []);
-  };
-}
-
-function readNote(path: string): string {
-  try {
-    return readFileSync(path, "utf8").slice(0, NOTE_CHARS_MAX);
-  } catch (error) {
-    if (systemCode(error) === "") throw error;
-    return "";
-  }
+  return watchNotes(directory, NOTE);
 }
 
 /** Returns the error of the disk or of SQLite with which `act` has failed, if any. */

@@ -22,6 +22,7 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
+import { noteMissingLog } from "./missing-log.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
 
 export interface RewriteSizes {
@@ -37,6 +38,7 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
   const copy = copyOf(path);
   try {
     removeUnfinishedRewrite(path);
+    noteMissingLog(path, options.key);
     // Closing moves the log of a killed server into the database. That can take space, so it comes before the check for room.
     const usedBytes = withDatabase(path, options, (database) => database.usedBytes());
     const beforeBytes = statSync(path).size;

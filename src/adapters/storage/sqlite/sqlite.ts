@@ -22,6 +22,7 @@ import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { type Volume, volumeOf } from "../files/volume.ts";
 import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
@@ -195,8 +196,8 @@ export class Database {
     this.#commit = this.prepare("COMMIT");
     this.#rollback = this.prepare("ROLLBACK");
     this.#nowMs = nowMs;
-    const { base, serial } = readStamp(driver) ?? { base: 0, serial: 0 };
-    this.#stamp = { base: logFileBytes(path) === 0 ? serial : base, serial };
+    const { base, serial, expectsLog } = readStamp(driver) ?? { base: 0, serial: 0, expectsLog: false };
+    this.#stamp = { base: logFileBytes(path) === 0 ? serial : base, serial, expectsLog };
     this.copyGuard = new CopyGuard(path, nowMs);
   }
 
@@ -310,6 +311,14 @@ export class Database {
     this.#stampsNext = true;
   }
 
+  /** Takes effect with the next stamp. Returns whether it is a change. */
+  #expectLog(expectsLog: boolean): boolean {
+    if (this.#stamp.expectsLog === expectsLog) return false;
+    this.#stamp = { ...this.#stamp, expectsLog };
+    this.#endsWithStamp = false;
+    return true;
+  }
+
   /** Ends the log with a stamp (log-stamp.ts), unless the disk is full. Returns whether that took a transaction. */
   #stampEnd(): boolean {
     if (this.#endsWithStamp) return false;
@@ -321,6 +330,12 @@ export class Database {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
       return false;
     }
+  }
+
+  /** A database that still expects a log would cause a false alarm at the next start, so its last stamp may use the reserve. */
+  #stampClose(): void {
+    const expectedLog = this.#expectLog(false);
+    if (!this.#stampEnd() && expectedLog) this.withReserve(() => this.#transaction(() => undefined));
   }
 
   /** Copies the whole log into the database. */
@@ -400,9 +415,10 @@ export class Database {
    * and the log starts empty. If the disk is too full for that, the log is flushed as it is.
    *
    * From now until the database is closed, the log is part of it. The file `path`-open records this, so that a start without the
-   * log can be refused.
+   * log can be refused. If the volume may be a pool, the database records it, too (missing-log.ts).
    */
-  settleLog(): void {
+  settleLog(volume: Volume["kind"] = volumeOf(this.path).kind): void {
+    this.#expectLog(volume !== "local");
     try {
       if (this.#stamp.serial === 0) this.#endsWithStamp = false; // a database of an earlier release gets its first stamp
       this.#checkpointNow("TRUNCATE");
@@ -578,7 +594,7 @@ export class Database {
     if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
     this.#unflushed = false;
     try {
-      if (this.#driver.open) this.#stampEnd();
+      if (this.#driver.open) this.#stampClose();
     } catch (error) {
       if (!isOperatingFailure(error)) throw error; // a database on a failing disk must be closed, too
     }

@@ -21,6 +21,7 @@ export const ALARM_KINDS = {
   "restore-conflict": "a restore could not prove that it has kept the newest state of some files",
   "file-copy": "a file copy of its directory, as by tar or rsync, may not start",
   "database-replaced": "another program, such as a cache mover, replaced its open database",
+  "missing-log": "it has started without the write-ahead log of its database, so writes may be lost",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
   clock: "the clock of its machine is wrong",
   "cluster-time": "the time is in doubt, so expiry and the end of object locks may be delayed",

@@ -3,9 +3,10 @@
  * so drops all later transactions. This reader goes on, because a frame can be verified with the checksum stored in the one
  * before it.
  */
-import type { ByteSource } from "./failing-file.ts";
+import type { ByteSource } from "../files/failing-file.ts";
 
 const [HEADER_BYTES, FRAME_HEADER_BYTES] = [32, 24];
+const PAGE_SIZE_OFFSET = 8;
 
 export interface LogFrames {
   /** The offset of the newest committed copy of each page. */
@@ -44,9 +45,13 @@ interface Frame {
   readonly hasHeader: boolean;
 }
 
+export function headerOf(log: ByteSource): Buffer {
+  return log.read(0, HEADER_BYTES);
+}
+
 export function* framesOf(log: ByteSource, pageBytes: number): Generator<Frame, undefined> {
   const frameBytes = FRAME_HEADER_BYTES + pageBytes;
-  const header = log.read(0, HEADER_BYTES);
+  const header = headerOf(log);
   let before = header.subarray(24);
   const hasHeader = header[0] !== 0 && hasChecksum(Buffer.alloc(8), [header.subarray(0, 24)], before);
   // The salt tells this log's frames from those of earlier logs, which follow them in the file.
@@ -61,6 +66,16 @@ export function* framesOf(log: ByteSource, pageBytes: number): Generator<Frame, 
     const [page, offset] = [frame.subarray(FRAME_HEADER_BYTES), start + FRAME_HEADER_BYTES];
     yield { number, page, offset, countAfter, isIntact, isOurs, hasHeader };
   }
+}
+
+/** Whether this is the log that began with `header`, and is intact up to a transaction that ends at `endBytes`. */
+export function isWholeLog(log: ByteSource, header: Buffer, endBytes: number): boolean {
+  if (!headerOf(log).equals(header)) return false;
+  for (const { page, offset, countAfter, isIntact, isOurs } of framesOf(log, header.readUInt32BE(PAGE_SIZE_OFFSET))) {
+    if (!(isIntact && isOurs)) return false;
+    if (offset + page.length === endBytes) return countAfter > 0;
+  }
+  return false;
 }
 
 export function readLogFrames(log: ByteSource, pageBytes: number): LogFrames {
