@@ -127,7 +127,7 @@ async function staysMissing(ports: ReadPorts & ListingPorts, path: Path, live: R
 }
 
 function isMissing({ held, n, refusedCount }: Awaited<ReturnType<typeof headsOf>>): boolean {
-  return held.size + refusedCount === n && held.values().every(({ ballot }) => isAbsent(ballot));
+  return held.size + refusedCount === n && [...held.values()].every(({ ballot }) => isAbsent(ballot));
 }
 
 /** Undefined if every replica that answers holds all of the file's current version. A large file is added to `large`. */
