@@ -1,7 +1,7 @@
 /**
  * Replaces a head that no replica can read, at an administrator's request. This is the only proposal that does not build on the
  * value of phase 1, so it needs the promises of all replicas. The file keeps what is intact: an older head of a replica that was
- * behind, or else its archived versions.
+ * behind, or else its archived versions (P67).
  */
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
