@@ -25,7 +25,7 @@ test("only a DataNode that lacks a partition scans for data of other nodes", () 
       return [];
     };
     const maps = { map: NODE_MAP, numberOfPartition: (partition) => (partition === lacking ? undefined : 1) };
-    new UnownedDataSweep({ ...parts, maps, store: { pathsAfter, chunksAfter: () => [] } }).later();
+    new UnownedDataSweep({ ...parts, maps, store: { pathsAfter, chunksAfter: () => [], damage: () => [] } }).later();
     parts.runtime.advance(LEFT_PARTITION_MS + 1);
     return scans;
   };

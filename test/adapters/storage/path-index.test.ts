@@ -13,7 +13,7 @@ test.each([
 ])("25,000 recent paths of %d characters fill the memory of a large store's index: %p", (length, isFull) => {
   const options = { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS } as const;
   const database = Database.open(join(temporary(), "node.db"), options);
-  const index = new PathIndex(database, 0, 8192);
+  const index = new PathIndex(database, 0, 8192, { young: () => [] }, { has: () => false, attempt: (_part, read) => read() });
   index.transaction(() => {
     for (let sequence = 1; sequence <= 25_000; sequence++)
       index.add(`/${sequence}`.padEnd(length, "x"), { sequence, operationId: "op" });
