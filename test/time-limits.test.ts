@@ -3,11 +3,13 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** The length of these tests is set by a variable, so they may need more time than the runner allows. */
+/** The length of these tests is set by a variable or by a budget, so they may need more time than the runner allows. */
 const OPEN_ENDED = [
+  "e2e/bad-sectors/bad-sectors.test.ts",
   "e2e/bad-year/follow-the-doctor.test.ts",
   "e2e/bad-year/ordinary-year.test.ts",
   "e2e/cluster/soak.test.ts",
+  "e2e/volumes/nas.test.ts",
   "fuzz/fuzz.ts",
 ];
 

@@ -20,7 +20,7 @@ function under(...folders: readonly string[]): Selection {
 export const PARTS: Readonly<Record<string, Selection>> = {
   simulator: under("verify"),
   machines: under("e2e/machines", "e2e/bad-year"),
-  faults: under("e2e/cluster", "e2e/disks", "e2e/volumes"),
+  faults: under("e2e/bad-sectors", "e2e/cluster", "e2e/disks", "e2e/volumes"),
   releases: under("e2e/upgrades"),
   commands: under("e2e"),
   sdks: under("frontends/s3/sdks"),
@@ -62,6 +62,7 @@ export function isSearched(testFile: string): boolean {
 const DEFAULT_RUN_MS: Readonly<Record<string, number>> = JSON.parse(read(TIMINGS)).files;
 const isAmongSlowest = under(
   "install",
+  "e2e/bad-sectors",
   "e2e/bad-year",
   "e2e/volumes",
   "frontends/s3/sdks",
