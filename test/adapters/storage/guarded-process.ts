@@ -27,5 +27,7 @@ export function guardedProcess(directory: string, ...options: readonly string[])
 /** The number of rows that a new process finds. */
 export async function rowsIn(directory: string): Promise<number> {
   await using next = guardedProcess(directory);
-  return Number(await next.ask("count"));
+  const answer = await next.ask("count");
+  if (!/^\d+$/.test(answer)) throw new Error(`the rows cannot be counted: ${answer}`);
+  return Number(answer);
 }

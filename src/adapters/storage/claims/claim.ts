@@ -21,6 +21,8 @@ import type { ClaimWatch } from "./claim-worker.ts";
 const WORKER = import.meta.url.endsWith("/claims/claim.ts") ? "./claim-worker.ts" : "./adapters/storage/claims/claim-worker.ts";
 /** Copying a larger file would delay the start after a crash too much. */
 const FENCED_BYTES_MAX = 256 * MIB;
+/** By default, FUSE caches the names and attributes of files for a second. */
+const FUSE_CACHE_MS = 1_100;
 const LOCAL_LOCK_OPTIONS = ["nolock", "local_lock=all", "local_lock=posix", "nobrl"];
 
 /**
@@ -38,6 +40,7 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
   const hasEnded = (owner: string): boolean => fingerprint !== undefined && owner.endsWith(` ${fingerprint}`);
   using file = new ClaimFile(location, true);
   unlessFailing(() => shareOwner(lock, join(directory, CLAIM_FILE)));
+  const former = volume.kind === "fuse" ? file.read().owner : "";
   const outcome = acquire(file, { name, hasEnded, sleep: Bun.sleepSync });
   if (outcome.kind === "refused") {
     const message = `another process uses the data directory ${path}: it runs on ${hostIn(outcome.by)}`;
@@ -47,6 +50,8 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
   heldClaims.set(directory, claim);
   try {
     if (outcome.kind === "seized") fenceDatabases(directory);
+    // This mount may still show a log that the former owner has just deleted through another one.
+    else if (former !== "" && !hasEnded(former)) Bun.sleepSync(FUSE_CACHE_MS);
     syncDirectoryNow(directory); // opening a directory also makes NFS check the names that it has cached
   } catch (error) {
     claim.release();
