@@ -166,12 +166,14 @@ function lostFiles({ files, lost = [], status, backups = [] }: Observations): re
   });
   // A copy that cannot be read may be intact, so nothing is given up while there is one.
   const mayReturn = status?.raised.some(({ alarm }) => ["read-error", "unreadable"].includes(alarm.kind)) ?? false;
+  // A damaged database can hide intact content, which a salvage finds again.
+  const mayBeHidden = status?.raised.some(({ alarm }) => alarm.kind === "damaged-database") ?? false;
   const fix = mayReturn
     ? ["qdfs scrub --until-done   # after you have removed the cause of the read errors"]
     : [
         "qdfs scrub --until-done   # first: it takes back intact chunk files, also those that you copy from a backup",
         ...restoreHints(all, backups),
-        ...discards,
+        ...(mayBeHidden ? [] : discards),
       ];
   const rest = { count: all.length, examples: all.map(nameOf), fix };
   const current = all.filter(({ isCurrent }) => isCurrent).length;

@@ -118,6 +118,9 @@ export class ChunkRepair {
         await repairSpace.use(addedBytes, kind, () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
         return true;
       }
+      // A damaged database may have lost only the row of an intact file.
+      if (store.rowsOfChunk(chunk).length === 0) await this.adopt([row]);
+      if (!chunks.bad.has(chunk)) return true;
       if (await this.#unfetched.report({ row, isLost: bytes === "lost", isRetry: tries > 0 })) {
         this.#queue.worker.recordFailure(`no peer could provide an intact copy of chunk ${chunk}`);
         return false;

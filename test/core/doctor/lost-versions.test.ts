@@ -61,3 +61,22 @@ test.each(["small", "large"])("a %s file is not called lost while a replica that
   expect(found.map(({ kind }) => kind)).toContain("corrupt");
   expect(found.flatMap(({ fix }) => fix).join()).not.toContain("--discard");
 });
+
+test("the doctor advises no discard while the database is damaged, because a salvage may find the content", async () => {
+  const { cluster, problems, damage } = await start(1, "large");
+  cluster.disk(1).store.reportDamage("chunks", "a bad sector");
+  damage(1);
+  const advice = (await problems()).flatMap(({ fix }) => fix).join();
+  expect(advice).toContain("qdfs salvage");
+  expect(advice).not.toContain("--discard");
+});
+
+test("the scrub takes back the only copy of a chunk whose index row is lost", async () => {
+  const { cluster, client, problems } = await start(1, "large");
+  const { store } = cluster.disk(1);
+  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: store.chunksAfter("", 1) }));
+  cluster.member(1).node.repairs.scrub.force();
+  cluster.runtime.advance(15_000);
+  expect(await problems()).toEqual([]);
+  expect(Buffer.from((await cluster.until(client.read("/f"))).bytes)).toEqual(Buffer.from(someBytes(4096, 1)));
+});

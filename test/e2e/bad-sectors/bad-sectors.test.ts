@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
-import { MIB } from "../../../src/core/limits.ts";
+import { HEARTBEAT_MS, MIB } from "../../../src/core/limits.ts";
 import type { Random } from "../../../src/core/ports.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -62,7 +62,9 @@ function damage(store: KnownStore, { server, page, fault, isChecked }: Trial, ra
 
 /** Runs the checks, and returns what they have printed unless both succeed. */
 async function complaints(store: KnownStore): Promise<string | undefined> {
-  const results = [await store.run("scrub", "--until-done"), await store.run("doctor", "-v")];
+  const scrub = await store.run("scrub", "--until-done");
+  if (scrub.exit !== 0) await Bun.sleep(4 * HEARTBEAT_MS); // Alarms reach the doctor with the heartbeats.
+  const results = [scrub, await store.run("doctor", "-v")];
   return results.every(({ exit }) => exit === 0) ? undefined : results.map(({ text }) => text).join("\n");
 }
 
@@ -128,6 +130,7 @@ async function run(store: KnownStore, trial: Trial, random: Random): Promise<str
   const disk = damage(store, trial, random);
   const step = store.disks.length === 1 ? await healOnlyDisk(store) : await healFromReplicas(store, disk);
   if (trial.server === "SuperNode") expect(step).toBe("no step");
+  if (/^(chunks|paths|sums)/.test(trial.page)) expect(step, "damage of an index needs no backup").not.toBe("restore");
   if (step !== "no step") await until(async () => (await complaints(store)) === undefined, "the store is healthy", SETTLE_MS);
   expect(await store.changed()).toEqual([]);
   await store.expectCompleteListing();
