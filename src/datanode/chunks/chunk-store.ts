@@ -143,8 +143,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   #write(chunk: ChunkId, body: ChunkBody, checksum: string): Promise<number> {
     const { files, onFatal, store } = this.#parts;
-    // A repair may replace an intact file that has lost its row, so a crash must not tear that file either.
-    const indexed = store.rowsOfChunk(chunk).length > 0 || this.bad.has(chunk);
+    const indexed = store.rowsOfChunk(chunk).length > 0;
     return files.write(chunk, body, checksum, CHUNK_BYTES_MAX, indexed).catch((error) => {
       if (codeOf(error) === "DATA_DIR_UNUSABLE") onFatal(error); // treated like a failed commit
       throw error;
