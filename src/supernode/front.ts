@@ -12,6 +12,7 @@ import type { DetailsOf } from "../core/base/error-details.ts";
 import { codeOf, QdfsError } from "../core/base/errors.ts";
 import type { Path } from "../core/base/ids.ts";
 import { isId } from "../core/cluster/map/lineage.ts";
+import { STILL_STARTING } from "../core/cluster/map/supernodes.ts";
 import type { Caller, Handlers, Log } from "../core/ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
 import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/messages.ts";
@@ -123,7 +124,7 @@ export class SuperNodeFront {
   /** @throws QdfsError CLUSTER_WAITING, SUPERSEDED, DATA_DIR_UNUSABLE */
   #served(): SuperNodeCalls {
     if (this.#superNode === undefined)
-      throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map", {
+      throw new QdfsError("CLUSTER_WAITING", STILL_STARTING, {
         diskId: this.#diskId,
       } satisfies DetailsOf<"CLUSTER_WAITING">);
     this.#superNode.requireNotReplaced();

@@ -75,6 +75,7 @@ import type {
 } from "../core/wire/messages.ts";
 import { workerMetrics } from "../core/workers/workers.ts";
 import { type AssembledSuperNode, assemble, type SuperNodeParts } from "./assemble.ts";
+import { FOLLOWS_COPY } from "./catalogue/log-follower.ts";
 import type { SuperNodeCalls } from "./front.ts";
 import { Leader } from "./leader.ts";
 import { exportedSecrets, refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
@@ -317,7 +318,7 @@ export class SuperNode implements SuperNodeCalls {
         nowMs: runtime.clock.monotonicMs(),
         incomplete,
         logAlarm: (number) => followers.alarm(number),
-        elsewhere: (number) => followers.elsewhere(number),
+        elsewhere: (number) => (!this.leads && followers.elsewhere(number) === FOLLOWS_COPY ? "" : followers.elsewhere(number)),
         unreached: (number) => followers.unreached(number),
         reachability: this.leads && isMajority(map, peers.isUp) ? undefined : (number) => followers.reachability(number),
         backedUpAtMs: backups?.backedUpAtMs ?? 0,

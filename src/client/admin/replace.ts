@@ -21,7 +21,7 @@ import { lastAddressOf, stillRunning } from "../../core/cluster/membership/repla
 import { unknownMachine } from "../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
-import { recoverHint } from "../../core/doctor/supernodes.ts";
+import { recoverHint, startingSuperNodes } from "../../core/doctor/supernodes.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../core/wire/messages.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../core/wire/messages.ts";
@@ -55,6 +55,15 @@ export function poll<Result>(
 ): Promise<Result> {
   const on = (error: unknown): boolean => error instanceof QdfsError && error.retry !== "never";
   return retry({ limit: deadline(runtime.clock, timeoutMs), on, between: () => sleep(runtime.timers, POLL_MS) }, attempt);
+}
+
+/** Examines the cluster. Without a leader, it first gives SuperNodes that are starting some time, because they are not lost. */
+export async function examineAfterStart({ client, runtime }: OperatorPorts): Promise<Observations> {
+  for (const endMs = runtime.clock.monotonicMs() + NOTICED_MS; ; await sleep(runtime.timers, POLL_MS)) {
+    const observations = await client.examine(0, 1);
+    const isStarting = ledStatus(observations) === undefined && startingSuperNodes(observations).length > 0;
+    if (!isStarting || runtime.clock.monotonicMs() >= endMs) return observations;
+  }
 }
 
 /**

@@ -11,7 +11,7 @@ import { followNeed } from "../cluster/map/generation.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { placeable } from "../cluster/map/standing.ts";
-import { hasSeveral, isMajority, isVoter, superNodeName, superNodesOf } from "../cluster/map/supernodes.ts";
+import { hasSeveral, isMajority, isVoter, STILL_STARTING, superNodeName, superNodesOf } from "../cluster/map/supernodes.ts";
 import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { outcomeOf } from "./exposure.ts";
@@ -38,6 +38,11 @@ export function observedSuperNodes({ map, superNodes }: Observations): readonly 
     const answer = superNodes.find((server) => server.address === address)?.answer ?? "it was not asked";
     return { number, name: superNodeName(number), address, silence: typeof answer === "string" ? answer : undefined };
   });
+}
+
+/** The SuperNodes that run, but do not serve yet. A start waits some seconds for DataNodes that are down (P36). */
+export function startingSuperNodes(observations: Observations): readonly ObservedSuperNode[] {
+  return observedSuperNodes(observations).filter(({ silence }) => silence === STILL_STARTING);
 }
 
 /** Whether enough DataNodes answer to shut out all former SuperNodes (P17). */
@@ -130,6 +135,15 @@ function noneLeads(observations: Observations, members: readonly ObservedSuperNo
       examples,
       fix: ["qdfs status   # should name a leader within seconds", ...starts],
     });
+  }
+  const starting = startingSuperNodes(observations);
+  const isStarting = (number: number): boolean => starting.some((member) => member.number === number);
+  if (isMajority(map, (number) => isStarting(number) || away.every((member) => member.number !== number))) {
+    const what = `the SuperNodes have no majority until the start of ${andList(starting.map(({ name }) => name))} has finished. ${stands}`;
+    const fix = [
+      "qdfs status   # should name a leader within half a minute; otherwise read the log, and see `qdfs help recovery`",
+    ];
+    return finding("no-majority", "warning", what, { examples, fix });
   }
   const names = andList(away.filter(({ number }) => isVoter(map, number)).map(({ name }) => name));
   const alone = isListed(map)

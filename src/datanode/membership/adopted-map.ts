@@ -131,6 +131,7 @@ export class AdoptedMap {
           generation: this.generation,
           issued: this.#map.generation,
           flaw: problem,
+          ...this.#promiseWithoutMap(),
         });
       }
       refuseOlderServer(this.#map, "this SuperNode", storeLevel);
@@ -141,6 +142,13 @@ export class AdoptedMap {
       this.#followed = promise;
       return this.#map;
     });
+  }
+
+  /** The incarnation that this replica follows, and its address, if no map from it has arrived yet (P32). */
+  #promiseWithoutMap(): { readonly promised: string; readonly promisedTo: string } | undefined {
+    const followed = this.#followed;
+    if (followed === undefined || followed.isRecovery || !isAhead(followed, this.#map)) return undefined;
+    return { promised: followed.incarnation, promisedTo: followed.supernode };
   }
 
   /**

@@ -15,6 +15,10 @@ import type { Node, NodeHealth } from "../../core/wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 
+/** Only a leader can tell this. An incarnation that a standby does not know may be the next one of its leader. */
+export const FOLLOWS_COPY =
+  "it follows another SuperNode, which has a copy of this one's directory. Use that one, or create a new one with --recover-from";
+
 /** Pause between two reads of a change log while no listing waits. A few large batches are cheap. */
 const FOLLOW_PAUSE_MS = 80;
 
@@ -158,8 +162,7 @@ export class LogFollower {
     if (generation > map.generation) {
       this.elsewhere = `it follows generation ${generation} of another SuperNode, and refuses the maps of this one. Stop this SuperNode, and complete the recovery of the other one`;
     } else if (generation === map.generation && isAnotherIncarnation(map, incarnation)) {
-      this.elsewhere =
-        "it follows another SuperNode, which has a copy of this one's directory. Use that one, or create a new one with --recover-from";
+      this.elsewhere = FOLLOWS_COPY;
     } else this.elsewhere = "";
   }
 

@@ -25,11 +25,12 @@ import type { ControlDialer, Runtime } from "../../core/ports.ts";
 import type { MapStore } from "../../core/supernode-ports.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
 import { firstMap } from "../membership/first-map.ts";
-import { type EarlyCalls, requireEnded, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
+import { type EarlyCalls, requireEnded, takeOver } from "../membership/incarnations.ts";
 import { moved, removed, superseded } from "../membership/replaced.ts";
 import { joinMembers } from "../voting/join.ts";
 import type { NewAddresses } from "../voting/new-addresses.ts";
 import { mapsAt, refuseIfServed } from "./generation-guard.ts";
+import { findInterruptedStarts, withIncarnationAfter } from "./interrupted-start.ts";
 import { recoverMap } from "./recovery.ts";
 import { consultWitnesses, type WitnessParts } from "./witnesses.ts";
 
@@ -130,7 +131,8 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
     return;
   }
   const round = Math.max(promisedBy(vote, inForce).round, termOf(base).round) + 1;
-  const begun = withNewIncarnation(self === undefined ? base : withLeader(base, self.number, round), incarnation);
+  const interrupted = strikesOff ? await findInterruptedStarts(parts, inForce) : [];
+  const begun = withIncarnationAfter(self === undefined ? base : withLeader(base, self.number, round), interrupted, incarnation);
   const alone = parts.alone && !strikesOff; // the others may only be cut off, and may issue maps
   await maps.save(begun); // before any DataNode hears of it (I1)
   await maps.save(await takeOver({ runtime, control, address, alone, early }, begun));

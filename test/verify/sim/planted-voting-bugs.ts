@@ -126,6 +126,12 @@ export const VOTING_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: "test/supernode/voting.test.ts",
   },
   {
+    name: "succeeds-any-start",
+    wrong: "a member that continues alone takes over promises that were not given to the lost voter (P32)",
+    edits: [{ file: "src/supernode/recovery/interrupted-start.ts", find: " || promisedTo !== voter.address", replace: "" }],
+    test: "test/supernode/interrupted-start.test.ts",
+  },
+  {
     name: "struck-off-member-leads",
     wrong: "a member passes over a newer map that does not list it (P32)",
     edits: [{ file: "src/supernode/recovery/generation-guard.ts", find: "this.end(removed(own, self.number));", replace: "" }],

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { restored } from "../../../client/admin/goals.ts";
 import {
+  examineAfterStart,
   failedNodes,
   replaceNodes,
   requireRestorable,
@@ -74,7 +75,7 @@ export class ReplaceCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const targets = selectors.map((select) => select(client.map));
       const ports = { client, runtime: realRuntime("quiet") };
-      const before = await client.examine(0, 1);
+      const before = await examineAfterStart(ports);
       if (await this.#showPlanWithoutLeader(output, before, targets)) return Exit.DONE;
       await this.#rebuildSuperNode(output, before, targets);
       const failed = await failedNodes(ports, targets).catch(async (error: unknown) => {

@@ -143,3 +143,6 @@ export function withoutOthers(map: ClusterMap, member: SuperNodeMember): Cluster
 export function isRemovedMember(map: ClusterMap, { number, diskId }: Pick<SuperNodeMember, "number" | "diskId">): boolean {
   return number < nextMemberOf(map) && memberWith(map, diskId)?.number !== number;
 }
+
+/** How a SuperNode answers until it serves. The doctor recognizes this text, which older releases send, too. */
+export const STILL_STARTING = "this SuperNode is still starting, or recovering its map";

@@ -1,0 +1,34 @@
+/** After a reboot, the only voter of two disks waits some seconds for the damaged DataNode beside it. The owner does not wait. */
+import { expect, test } from "bun:test";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { scratch, until } from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
+import { KnownStore } from "./store.ts";
+
+test.if(LONG).each([
+  ["the whole disk", ""],
+  ["only the DataNode's directory", "dn1"],
+])("`qdfs replace` works after an early stop, when %s was emptied", async (_, emptied) => {
+  using dir = scratch();
+  const store = new KnownStore(dir.path, 2);
+  await using _server = { [Symbol.asyncDispose]: () => store.stop() };
+  await store.create();
+  await store.reset();
+  writeFileSync(join(store.disks[0], "dn1", "node.db"), Buffer.alloc(4_096), { flag: "r+" });
+  expect(await store.start()).toBeUndefined();
+  const { text } = await store.run("doctor");
+  expect(text).toContain("qdfs replace dn-1");
+  expect(text).not.toMatch(/--recover-from|--accept-loss|cannot be read/);
+  await store.stop();
+
+  rmSync(join(store.disks[0], emptied), { recursive: true });
+  mkdirSync(join(store.disks[0], emptied));
+  expect(await store.start()).toBeUndefined();
+  await store.ok("replace", "dn-1");
+  await until(async () => (await store.run("doctor")).exit === 0, "the store is healthy", 60_000);
+  expect(await store.changed()).toEqual([]);
+  await store.expectCompleteListing();
+  expect(await store.workingRevokedKeys()).toEqual([]);
+  await store.expectWritable();
+});
