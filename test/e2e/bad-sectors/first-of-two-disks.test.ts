@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readIdentity } from "../../../src/adapters/storage/files/identity.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { KnownStore } from "./store.ts";
@@ -15,17 +16,18 @@ test.if(LONG).each([
   await using _server = { [Symbol.asyncDispose]: () => store.stop() };
   await store.create();
   await store.reset();
+  const name = `dn-${readIdentity(join(store.disks[0], "dn1")).node}`;
   writeFileSync(join(store.disks[0], "dn1", "node.db"), Buffer.alloc(4_096), { flag: "r+" });
   expect(await store.start()).toBeUndefined();
   const { text } = await store.run("doctor");
-  expect(text).toContain("qdfs replace dn-1");
+  expect(text).toContain(`qdfs replace ${name}`);
   expect(text).not.toMatch(/--recover-from|--accept-loss|cannot be read/);
   await store.stop();
 
   rmSync(join(store.disks[0], emptied), { recursive: true });
   mkdirSync(join(store.disks[0], emptied));
   expect(await store.start()).toBeUndefined();
-  await store.ok("replace", "dn-1");
+  await store.ok("replace", name);
   await until(async () => (await store.run("doctor")).exit === 0, "the store is healthy", 60_000);
   expect(await store.changed()).toEqual([]);
   await store.expectCompleteListing();
