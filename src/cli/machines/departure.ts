@@ -62,6 +62,7 @@ export function formatSecretsLeft({ machine, nodes, hadSuperNode, keepsAccounts,
       : `wipe or destroy the ${disks}`,
     ...(permanent.length > 0 ? [`${isOne ? "It" : "They"} may hold ${andList(permanent)}, which cannot be revoked`] : []),
     formatToken(keepsAccounts, isOne),
+    ...(nodes === undefined ? [] : ["Do not wipe a disk on which the replacement runs"]),
   ].join(". ");
 }
 

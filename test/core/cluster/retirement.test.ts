@@ -43,6 +43,7 @@ test("a machine is retired only if the cluster can do without all its servers", 
 test("the advice to wipe a replaced disk does not include the machine's other disks", () => {
   const advice = formatSecretsLeft({ machine: "b", nodes: [2], hadSuperNode: false, keepsAccounts: true });
   expect(advice).toStartWith("wipe or destroy the disk that held dn-2 on b.");
+  expect(advice).toContain("Do not wipe a disk on which the replacement runs");
 });
 
 test("a repeated replacement does not take the new machine's token for the old one", () => {
