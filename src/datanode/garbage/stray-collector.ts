@@ -63,6 +63,12 @@ export class StrayCollector {
       remaining: () => this.#suspects.length,
     });
     this.#listing = new RateLimit(this.worker, LISTED_FILES_PER_SEC);
+    parts.chunkRepair.onUnindexed((chunk) => this.adoptNow(chunk));
+  }
+
+  /** Restores the rows of all owners of a chunk without waiting for a round. @throws QdfsError if they are not known for sure */
+  async adoptNow(chunk: ChunkId): Promise<void> {
+    for (const rows of (await this.#ownersOf(new Set([chunk]))).values()) await this.#parts.chunkRepair.adopt([...rows.values()]);
   }
 
   /** Answers the collectors of any DataNode. @throws as searchHeads */

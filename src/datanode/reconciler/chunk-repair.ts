@@ -9,7 +9,7 @@
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
-import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
@@ -69,6 +69,7 @@ export class ChunkRepair {
   readonly #unfetched: UnfetchedChunks;
   readonly #memory = new Semaphore(limitToBudget("receivedChunks", FETCHED_BYTES_MAX));
   readonly #writes = new Semaphore(WRITTEN_BYTES_MAX);
+  #onUnindexed: (chunk: ChunkId) => Promise<void> = async () => undefined;
 
   constructor(parts: ChunkRepairParts) {
     this.#parts = parts;
@@ -83,6 +84,11 @@ export class ChunkRepair {
     parts.chunks.bad.onNeeded((chunk) => {
       if (!this.#queue.has(chunk)) this.#queue.add(chunk);
     });
+  }
+
+  /** `run` is called for an intact file without index rows, if a head needs the chunk and no peer has it. */
+  onUnindexed(run: (chunk: ChunkId) => Promise<void>): void {
+    this.#onUnindexed = run;
   }
 
   /** Replaces a bad copy now. True if the chunk needs no repair any more. */
@@ -118,8 +124,9 @@ export class ChunkRepair {
         await repairSpace.use(addedBytes, kind, () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
         return true;
       }
-      // A damaged database may have lost only the row of an intact file.
-      if (store.rowsOfChunk(chunk).length === 0) await this.adopt([row]);
+      // A damaged database may have lost only the rows of an intact file.
+      if (store.rowsOfChunk(chunk).length === 0 && (await chunks.readCopy(row)) !== undefined)
+        await this.#onUnindexed(chunk).catch(ignoreFailure);
       if (!chunks.bad.has(chunk)) return true;
       if (await this.#unfetched.report({ row, isLost: bytes === "lost", isRetry: tries > 0 })) {
         this.#queue.worker.recordFailure(`no peer could provide an intact copy of chunk ${chunk}`);

@@ -71,12 +71,16 @@ test("the doctor advises no discard while the database is damaged, because a sal
   expect(advice).not.toContain("--discard");
 });
 
-test("the scrub takes back the only copy of a chunk whose index row is lost", async () => {
+test("the scrub takes back the only copy of a chunk whose index rows are lost, for all its owners", async () => {
   const { cluster, client, problems } = await start(1, "large");
   const { store } = cluster.disk(1);
-  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: store.chunksAfter("", 1) }));
+  await cluster.until(client.copy("/f", "/g"));
+  cluster.runtime.advance(500);
+  const rows = store.chunksAfter("", 99);
+  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: rows }));
   cluster.member(1).node.repairs.scrub.force();
   cluster.runtime.advance(15_000);
+  expect(store.chunksAfter("", 99)).toEqual(rows);
   expect(await problems()).toEqual([]);
   expect(Buffer.from((await cluster.until(client.read("/f"))).bytes)).toEqual(Buffer.from(someBytes(4096, 1)));
 });

@@ -79,6 +79,7 @@ async function withStrayFiles() {
 }
 
 test("a chunk file without a row stays for an hour, and for good if an old version on a later page of heads names it", async () => {
+  using _repair = spyOn(StrayCollector.prototype, "adoptNow").mockResolvedValue(); // the scrub must not get there first
   const { client, until, skip, run, chunkFiles } = await withStrayFiles();
   using _ = answerInstead(({ scan }) => (scan?.after === "" ? { scanned: { paths: [], next: "/a" } } : undefined));
   skip(59 * MINUTE_MS);
@@ -102,6 +103,7 @@ test("stray files stay while the partitions have no replicas", () => {
   const runtime = new FakeRuntime();
   const chunks = { isArriving: () => false, dropCopy: mock() };
   const { worker } = new StrayCollector({
+    chunkRepair: { onUnindexed: () => {} },
     runtime,
     chunks,
     workers: new Workers({ runtime }),

@@ -17,6 +17,7 @@ import { FILES_AT_ONCE } from "../../../src/datanode/garbage/file-window.ts";
 import { LifecycleCollector } from "../../../src/datanode/garbage/lifecycle-collector.ts";
 import { DUE_BYTES_MAX, LifecycleSchedule } from "../../../src/datanode/garbage/lifecycle-schedule.ts";
 import { NoTrashCollector } from "../../../src/datanode/garbage/no-trash-collector.ts";
+import { StrayCollector } from "../../../src/datanode/garbage/stray-collector.ts";
 import { TrashIndex } from "../../../src/datanode/garbage/trash-index.ts";
 import { LONG } from "../../support/long.ts";
 import { answerInstead, collectingCluster, HOUR_MS, interrupt, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
@@ -232,6 +233,7 @@ test("without a trash, a tombstone that the queue has lost goes in a later round
 });
 
 test.each([true, false])("a stray file costs a request only for the head that names it (readable: %p)", async (isReadable) => {
+  using _repair = spyOn(StrayCollector.prototype, "adoptNow").mockResolvedValue(); // the scrub must not get there first
   const { cluster, until, store, put, run, skip, chunkFiles } = await purgingCluster({ autoPurge: false });
   await until(Promise.all(namesIn("/b", 10).map((path) => put(path))));
   await store(["/z"]);
