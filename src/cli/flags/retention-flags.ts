@@ -1,6 +1,7 @@
 /** The flags for retention, of the commands that start a SuperNode. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
+import { andList } from "../../core/base/text.ts";
 import { parseCount, parseDuration } from "../../core/base/units.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
 import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
@@ -53,11 +54,26 @@ export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor, 
   };
 }
 
-/** The retention of a cluster that `qdfs server` founds. Whoever sets any retention relies on it, so then nothing gives way. */
+/**
+ * The retention of a cluster that `qdfs server` founds. Whoever asks to keep something relies on it, so then nothing is purged
+ * early. `--keep-versions 0` asks to keep nothing.
+ */
 export function retentionOfNewServer(asked: Retention, notice: (text: string) => void): Retention {
-  if (Object.values(asked).some((value) => value !== undefined)) return asked;
+  if (asked.autoPurge !== undefined) return asked;
+  const keeping = [
+    ...(asked.tombstoneGraceMs === undefined ? [] : ["--tombstone-grace"]),
+    ...(asked.orphanAgeMs === undefined ? [] : ["--orphan-age"]),
+    ...(asked.keepVersions ? ["--keep-versions"] : []),
+    ...(asked.keepForMs === undefined ? [] : ["--keep-for"]),
+  ];
+  if (keeping.length > 0) {
+    notice(
+      `automatic purging is off because of ${andList(keeping)}, so deleted and replaced data can fill the disk. \`--auto-purge on\` turns it on`,
+    );
+    return asked;
+  }
   notice("when a disk runs low, this cluster purges its trash and old versions, oldest first. `--auto-purge off` turns that off");
-  return { autoPurge: true };
+  return { ...asked, autoPurge: true };
 }
 
 function parseAutoPurge(text: string): boolean {

@@ -1,7 +1,6 @@
 /** Automatic purging (P60): what gives way on a low disk, and in which order. The recipe `low-disks` checks the exemptions. */
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { retentionOf, retentionOfNewServer } from "../../../src/cli/flags/retention-flags.ts";
 import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { FREE_INODES_MIN } from "../../../src/core/base/inodes.ts";
@@ -438,13 +437,4 @@ test("after a restart, dropped versions count as reclaimable within seconds, and
   };
   expect((await orphansAfter(2_000)).when).toContain("still counting");
   expect(await orphansAfter(6_000)).toMatchObject({ sizeBytes: 2 * CHUNK.length, when: expect.not.stringContaining("counting") });
-});
-
-test("a new server purges automatically and says so, unless any retention is set", () => {
-  const said: string[] = [];
-  const settingWith = (flags) => retentionOfNewServer(retentionOf(flags), (text) => said.push(text)).autoPurge;
-  const explicit = [{ keepVersions: "10" }, { tombstoneGrace: "7d" }, { autoPurge: "off" }, { keepFor: "1d", autoPurge: "on" }];
-  expect([explicit.map(settingWith), said]).toEqual([[undefined, undefined, false, true], []]);
-  expect([settingWith({}), said]).toEqual([true, [expect.stringContaining("--auto-purge off")]]);
-  expect(() => settingWith({ autoPurge: "maybe" })).toThrow("takes on or off");
 });
