@@ -152,6 +152,8 @@ export interface Observations {
   readonly withFewerVersions?: readonly LargeFile[] | undefined;
   /** Rules that do not bind all writers (buckets/unbound-rules.ts). Undefined: they were not checked. */
   readonly unboundRules?: readonly { readonly what: string; readonly fix: string }[] | undefined;
+  /** The buckets with old data, largest first (buckets/large-trash.ts). Undefined if they were not checked. */
+  readonly bucketTrash?: readonly BucketTrash[] | undefined;
   /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */
   readonly partialQuotas?:
     | readonly {
@@ -199,6 +201,15 @@ export function filesIn({ status }: Observations, partitions: readonly number[])
   const counts = status?.partitionFiles ?? [];
   if (counts.length === 0) return undefined;
   return partitions.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
+}
+
+export interface BucketTrash {
+  readonly bucket: string;
+  readonly currentBytes: number;
+  /** One copy of its old versions and its trash. */
+  readonly oldBytes: number;
+  /** The old data is large, comes from churn, and no setting of the bucket needs it. */
+  readonly isWasteful: boolean;
 }
 
 export interface KeepingBucket {

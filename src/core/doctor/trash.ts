@@ -1,20 +1,22 @@
 /** Findings about automatic purging: how far back the trash still reaches, and what keeps deleted data from making room. */
 import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention/retention.ts";
 import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { moreRoom } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
-import type { Observations } from "./observations.ts";
+import type { BucketTrash, Observations } from "./observations.ts";
 import { storageFindings } from "./storage.ts";
 
 /** Automatic purging is offered if it could free at least this share of the stored bytes. */
 const WORTHWHILE_SHARE = 0.05;
+const BUCKETS_NAMED = 3;
 
 export function trashFindings(observations: Observations): readonly DoctorFinding[] {
   const rewrites = observations.status?.nodes.flatMap(rewriteFinding) ?? [];
-  return [...reachFinding(observations), ...offerFinding(observations), ...rewrites];
+  return [...reachFinding(observations), ...churnFindings(observations), ...offerFinding(observations), ...rewrites];
 }
 
 /** Whether automatic purging is off while a disk is full or filling up. Only then is `purgeableBytes` needed. */
@@ -26,14 +28,40 @@ export function isLowOnSpace(observations: Observations): boolean {
   return storageFindings(observations).some(({ kind }) => kind === "disk-full" || kind === "disk-filling");
 }
 
-function reachFinding({ map, status }: Observations): readonly DoctorFinding[] {
+function churnFindings({ bucketTrash = [] }: Observations): readonly DoctorFinding[] {
+  return bucketTrash
+    .filter(({ isWasteful }) => isWasteful)
+    .map((one) =>
+      finding("bucket-churn", "note", `${formatOldData(one)}, because its files are replaced again and again`, {
+        fix: [trashOff(one)],
+      }),
+    );
+}
+
+function formatOldData({ bucket, oldBytes, currentBytes }: BucketTrash): string {
+  return `the bucket ${bucket} has ${formatSize(oldBytes)} of deleted files and old versions beside ${formatSize(currentBytes)} of current files`;
+}
+
+function trashOff({ bucket }: BucketTrash): string {
+  return `${shellCommand`qdfs bucket set ${bucket} --trash off`}   # if you need no undo there; permanently deletes its trash and old versions`;
+}
+
+function reachFinding({ map, status, bucketTrash = [] }: Observations): readonly DoctorFinding[] {
   const reachMs = status?.garbage?.trashReachMs;
   if (!reachMs) return [];
+  const largest = bucketTrash.slice(0, BUCKETS_NAMED);
   const fix = [
+    ...largest.filter(({ isWasteful }) => isWasteful).map(trashOff),
     ...moreRoom(map),
     "qdfs bucket set BUCKET --versions on   # the versions that S3 lists are never purged to make room",
   ];
-  return [finding("trash-shortened", "note", formatTrashReach(map.policy, reachMs), { fix })];
+  return [
+    finding("trash-shortened", "note", formatTrashReach(map.policy, reachMs), {
+      count: 1,
+      examples: largest.map(formatOldData),
+      fix,
+    }),
+  ];
 }
 
 function offerFinding(observations: Observations): readonly DoctorFinding[] {

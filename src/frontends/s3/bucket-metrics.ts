@@ -8,6 +8,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { BackgroundRead } from "../buckets/background-read.ts";
 import { countedBytes } from "../buckets/bucket-sizes.ts";
 import { Buckets } from "../buckets/buckets.ts";
+import { usageOf } from "../buckets/usage.ts";
 
 const BUCKETS_MAX = 1_000;
 const BUCKETS_AT_ONCE = 16;
@@ -35,6 +36,8 @@ interface Figures {
   readonly usedBytes: number;
   readonly objects: number;
   readonly quotaBytes: number | undefined;
+  readonly oldVersionBytes?: number;
+  readonly trashBytes?: number;
 }
 
 interface Usage {
@@ -65,10 +68,15 @@ async function readUsage(client: Client, runtime: Runtime, bucketsMax: number): 
   const all = await new Buckets(client, runtime).list();
   const sorted = all.toSorted((a, b) => Number(a.quotaBytes === undefined) - Number(b.quotaBytes === undefined));
   const buckets = new Map<string, Figures>();
+  // Only a leading SuperNode counts old data. Without one, the other figures must not wait for a timeout in each bucket.
+  let countsOldData = true;
   await forEachConcurrently(sorted.slice(0, bucketsMax), BUCKETS_AT_ONCE, async (bucket) => {
     const { name, quotaBytes } = bucket;
     const [{ files, incomplete }, usedBytes] = await Promise.all([client.usage(`/${name}`), countedBytes(client, name, bucket)]);
-    if (incomplete === "") buckets.set(name, { usedBytes, objects: files, quotaBytes });
+    if (incomplete !== "") return;
+    const split = countsOldData ? await usageOf(client, `/${name}`).catch(ignoreFailure) : undefined;
+    countsOldData &&= split !== undefined;
+    buckets.set(name, { usedBytes, objects: files, quotaBytes, ...(split?.reply.incomplete === "" && split.sizes) });
   });
   return { buckets, omitted: all.length - buckets.size };
 }
@@ -82,6 +90,12 @@ export function bucketMetrics(usage: Usage): string {
     ),
     metric("qdfs_bucket_objects", "The number of current objects in a bucket.", samples(usage, "objects")),
     metric("qdfs_bucket_quota_bytes", "The quota of a bucket, if it has one.", samples(usage, "quotaBytes")),
+    metric("qdfs_bucket_old_version_bytes", "The size of the old versions in a bucket.", samples(usage, "oldVersionBytes")),
+    metric(
+      "qdfs_bucket_trash_bytes",
+      "The size of a bucket's deleted files, with all their versions.",
+      samples(usage, "trashBytes"),
+    ),
     metric("qdfs_buckets_omitted", "The buckets without metrics: those beyond 1,000, and those that could not be counted.", [
       ["", usage.omitted],
     ]),
@@ -89,7 +103,7 @@ export function bucketMetrics(usage: Usage): string {
 }
 
 function minioMetrics(usage: Usage, version: MinioVersion): string {
-  const gauge = (figure: keyof Figures, help: string): string =>
+  const gauge = (figure: keyof typeof MINIO_NAMES.v2, help: string): string =>
     family(MINIO_NAMES[version][figure], help, "gauge", samples(usage, figure));
   return (
     gauge("usedBytes", "The size of a bucket as its quota counts it.") +

@@ -33,7 +33,11 @@ test("the number of buckets is bounded, and those with a quota come first", asyn
   expect(text.match(/^qdfs.*/gm).sort()).toEqual([
     'qdfs_bucket_objects{bucket="a\\"a"} 1',
     'qdfs_bucket_objects{bucket="ccc"} 1',
+    'qdfs_bucket_old_version_bytes{bucket="a\\"a"} 0',
+    'qdfs_bucket_old_version_bytes{bucket="ccc"} 0',
     'qdfs_bucket_quota_bytes{bucket="ccc"} 10',
+    'qdfs_bucket_trash_bytes{bucket="a\\"a"} 0',
+    'qdfs_bucket_trash_bytes{bucket="ccc"} 0',
     'qdfs_bucket_used_bytes{bucket="a\\"a"} 3',
     'qdfs_bucket_used_bytes{bucket="ccc"} 3',
     "qdfs_buckets_omitted 1",

@@ -1,11 +1,13 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import type { Exit } from "../../../core/base/errors.ts";
+import { type Exit, ignoreFailure } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
+import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
+import type { Column } from "../../../core/base/table.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
 import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { type BucketOldData, oldDataByBucket } from "../../../frontends/buckets/old-data.ts";
 import { bytesUnderKeep, usageOf } from "../../../frontends/buckets/usage.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -16,6 +18,14 @@ import { type Output, sayIncomplete, table } from "../../output/output.ts";
 
 /** The SuperNode computes these sizes from the number of copies. The others are measured on the disks. */
 const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash", "moved"];
+
+const BUCKETS_SHOWN = 20;
+const BUCKET_COLUMNS: readonly Column<BucketOldData>[] = [
+  { title: "bucket", cell: ({ name }) => typedName(`/${name}`) },
+  { title: "current", cell: ({ currentBytes }) => formatSize(currentBytes), right: true },
+  { title: "old versions", cell: ({ oldVersionBytes }) => formatSize(oldVersionBytes), right: true },
+  { title: "trash", cell: ({ trashBytes }) => formatSize(trashBytes), right: true },
+];
 
 export class DuCommand extends ClientCommand {
   static override paths = [["du"]];
@@ -33,6 +43,8 @@ export class DuCommand extends ClientCommand {
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
       minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can share chunks,
       so less space may be freed than the sizes say. \`qdfs purge\` frees the space immediately.
+
+      For /, --reclaimable also lists the ${BUCKETS_SHOWN} buckets with the most old data, with logical sizes. --json has up to 1,000.
     `,
     examples: [
       ["Show the usage of the whole cluster", "$0 du"],
@@ -91,8 +103,30 @@ export class DuCommand extends ClientCommand {
     }));
     const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
     const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}`;
-    output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable }, text);
+    const byBucket = path === ROOT ? await countBuckets(client, output, incomplete) : undefined;
+    output.row(
+      { path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable, ...byBucket },
+      text + formatBuckets(byBucket?.buckets),
+    );
   }
+}
+
+async function countBuckets(
+  client: Client,
+  output: Output,
+  incomplete: string,
+): Promise<{ readonly buckets: readonly BucketOldData[]; readonly bucketsComplete: boolean }> {
+  // During an outage, each count would wait for a timeout.
+  const counted = incomplete === "" ? await oldDataByBucket(client).catch(ignoreFailure) : undefined;
+  const { buckets = [], isComplete = false } = counted ?? {};
+  if (!isComplete) output.notice("not all buckets were counted separately; `qdfs du /BUCKET` counts one");
+  return { buckets, bucketsComplete: isComplete };
+}
+
+function formatBuckets(buckets: readonly BucketOldData[] = []): string {
+  if (buckets.length === 0) return "";
+  const more = buckets.length > BUCKETS_SHOWN ? `\n… and ${buckets.length - BUCKETS_SHOWN} more, which --json lists` : "";
+  return `\n\n${table(buckets.slice(0, BUCKETS_SHOWN), BUCKET_COLUMNS)}${more}`;
 }
 
 /** What the cluster's chunks take on disks, as a share of what they would take as copies. */

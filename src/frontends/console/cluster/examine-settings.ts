@@ -12,6 +12,7 @@ import { Buckets } from "../../buckets/buckets.ts";
 import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
 import { keepingBuckets } from "../../buckets/keeping.ts";
 import { keepsRecentVersions } from "../../buckets/large-files.ts";
+import { trashOfBuckets } from "../../buckets/large-trash.ts";
 import { allLeftovers } from "../../buckets/leftovers.ts";
 import { movedWithAcls } from "../../buckets/minio-acls.ts";
 import { partialQuotas } from "../../buckets/partial-quotas.ts";
@@ -61,6 +62,7 @@ export async function examineSettings(
     withFewerVersions:
       buckets &&
       observations.files?.large?.filter(({ path }) => keepsRecentVersions(byName.get(bucketOf(path) ?? ""), client.timeMs())),
+    bucketTrash: await trashOfBuckets(client, runtime, lister),
     partialQuotas: await partialQuotas(client, runtime, lister),
     policyWarnings: await storedPolicyWarnings(client, runtime, readPolicies),
     withPausedRules: await bucketsWithPausedRules(client, runtime, lister),
