@@ -12,7 +12,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { type BucketLister, Buckets } from "./buckets.ts";
 import { hasChurn, TURNOVERS_MIN } from "./churn.ts";
 import { Mirrors } from "./mirrors.ts";
-import { oldBytesOf, oldDataByBucket } from "./old-data.ts";
+import { oldBytesOf, oldDataOf } from "./old-data.ts";
 
 const LARGE_BYTES = 64 * MIB;
 
@@ -28,7 +28,7 @@ export async function trashOfBuckets(
     const mirrors = new Mirrors(client, runtime);
     const found: BucketTrash[] = [];
     let examined = 0;
-    for (const sizes of (await oldDataByBucket(client)).buckets) {
+    for (const sizes of (await oldDataOf(client, [...settings.keys()])).buckets) {
       const { name, currentBytes } = sizes;
       const oldBytes = oldBytesOf(sizes);
       const isWasteful =

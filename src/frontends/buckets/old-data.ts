@@ -27,21 +27,31 @@ export function oldBytesOf({ oldVersionBytes, trashBytes }: SizesByKind): number
 
 /** Includes deleted buckets. The client must be allowed to list the root. */
 export async function oldDataByBucket(client: Client, bucketsMax: number = BUCKETS_MAX): Promise<OldDataByBucket> {
-  const paths = new Set<string>();
+  const names = new Set<string>();
   let isComplete = true;
   for (const listing of [client.trash(ROOT, { recursive: false }), client.list(ROOT)]) {
     let entries = 0;
     for await (const { path, directory } of listing) {
-      if (directory) paths.add(path);
-      if (++entries > ROOT_ENTRIES_MAX || paths.size > bucketsMax) break;
+      if (directory) names.add(path.slice(1));
+      if (++entries > ROOT_ENTRIES_MAX || names.size > bucketsMax) break;
     }
-    isComplete &&= entries <= ROOT_ENTRIES_MAX && paths.size <= bucketsMax && listing.incomplete === "";
+    isComplete &&= entries <= ROOT_ENTRIES_MAX && listing.incomplete === "";
   }
+  const counted = await oldDataOf(client, [...names], bucketsMax);
+  return { ...counted, isComplete: isComplete && counted.isComplete };
+}
+
+export async function oldDataOf(
+  client: Client,
+  names: readonly string[],
+  bucketsMax: number = BUCKETS_MAX,
+): Promise<OldDataByBucket> {
+  let isComplete = names.length <= bucketsMax;
   const buckets: BucketOldData[] = [];
-  await forEachConcurrently([...paths].slice(0, bucketsMax), BUCKETS_AT_ONCE, async (path) => {
-    const { reply, sizes } = await usageOf(client, path);
+  await forEachConcurrently(names.slice(0, bucketsMax), BUCKETS_AT_ONCE, async (name) => {
+    const { reply, sizes } = await usageOf(client, `/${name}`);
     if (reply.incomplete !== "") isComplete = false;
-    else if (oldBytesOf(sizes) > 0) buckets.push({ name: path.slice(1), ...sizes });
+    else if (oldBytesOf(sizes) > 0) buckets.push({ name, ...sizes });
   });
   return { buckets: buckets.toSorted((a, b) => oldBytesOf(b) - oldBytesOf(a) || (a.name < b.name ? -1 : 1)), isComplete };
 }
