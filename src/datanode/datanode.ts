@@ -73,9 +73,12 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     const { bulk } = this.stripes;
     this.bulk = {
       ...bulk,
-      putChunk: (chunk, owner, ...rest) => {
+      putChunk: async (chunk, owner, ...rest) => {
         this.#parts.garbage.noteWrite(chunk, owner);
-        return this.#parts.garbage.autoPurge.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
+        const { autoPurge } = this.#parts.garbage;
+        const receipt = await autoPurge.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
+        if (owner !== "") autoPurge.noteClientWrite(receipt.sizeBytes); // the shards that other DataNodes send have no owner
+        return receipt;
       },
     };
     this.repairs = repairs;

@@ -258,6 +258,7 @@ export class Dispatcher {
         run: (accept, reply, body) => {
           checkBallot(accept);
           if (alarms.databaseFull && this.#addsBytes(accept)) alarms.requireRoom();
+          if (parts.garbage.autoPurge.isBelowKeepFree && this.#addsBytes(accept)) parts.garbage.autoPurge.noteAccept(accept);
           replica.submit(body, reply);
         },
       },

@@ -3,6 +3,7 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { andList } from "../../core/base/text.ts";
 import { parseCount, parseDuration } from "../../core/base/units.ts";
+import { KEEP_FREE_PERCENT_DEFAULT, KEEP_FREE_PERCENT_MAX } from "../../core/cluster/capacity/keep-free.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
 import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import { typedDuration } from "./typed-values.ts";
@@ -30,6 +31,10 @@ export const retentionOptions = {
       description:
         "on|off purge the trash and old versions early when a disk runs low (default: unchanged; see docs/operations/space.md)",
     }),
+  keepFree: () =>
+    Option.String("--keep-free", {
+      description: `PERCENT with automatic purging, writes push old data out while less of a disk is free (default: unchanged; ${KEEP_FREE_PERCENT_DEFAULT}% in a new store)`,
+    }),
 };
 
 export interface RetentionFlags {
@@ -38,19 +43,21 @@ export interface RetentionFlags {
   readonly keepVersions: string | undefined;
   readonly keepFor: string | undefined;
   readonly autoPurge?: string | undefined;
+  readonly keepFree?: string | undefined;
 }
 
 /** Value of --keep-for: versions are never deleted because of their age. */
 const NO_AGE_LIMIT = "off";
 
 /** @throws QdfsError BAD_USAGE */
-export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor, autoPurge }: RetentionFlags): Retention {
+export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor, autoPurge, keepFree }: RetentionFlags): Retention {
   return {
     tombstoneGraceMs: tombstoneGrace === undefined ? undefined : parseAge(tombstoneGrace, "--tombstone-grace"),
     orphanAgeMs: orphanAge === undefined ? undefined : parseAge(orphanAge, "--orphan-age"),
     keepVersions: keepVersions === undefined ? undefined : parseCount(keepVersions, "--keep-versions", 0, KEEP_VERSIONS_MAX),
     keepForMs: keepFor === undefined ? undefined : keepFor === NO_AGE_LIMIT ? 0 : parseAge(keepFor, "--keep-for"),
     autoPurge: autoPurge === undefined ? undefined : parseAutoPurge(autoPurge),
+    keepFreePercent: keepFree === undefined ? undefined : parseKeepFree(keepFree),
   };
 }
 
@@ -74,6 +81,17 @@ export function retentionOfNewServer(asked: Retention, notice: (text: string) =>
   }
   notice("when a disk runs low, this cluster purges its trash and old versions, oldest first. `--auto-purge off` turns that off");
   return { ...asked, autoPurge: true };
+}
+
+/** Only a new cluster gets this default, so that an upgrade purges nothing. */
+export function withKeepFreeDefault(asked: Retention): Retention {
+  return asked.autoPurge ? { ...asked, keepFreePercent: asked.keepFreePercent ?? KEEP_FREE_PERCENT_DEFAULT } : asked;
+}
+
+function parseKeepFree(text: string): number {
+  const percent = text === "off" ? 0 : Number(/^(\d+) ?%?$/.exec(text)?.[1]);
+  if (percent <= KEEP_FREE_PERCENT_MAX) return percent;
+  throw new QdfsError("BAD_USAGE", `--keep-free takes a percentage from 0 to ${KEEP_FREE_PERCENT_MAX}, as in 20%, not ${JSON.stringify(text)}`);
 }
 
 function parseAutoPurge(text: string): boolean {

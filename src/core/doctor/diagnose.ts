@@ -24,6 +24,7 @@ import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
 import { backupFindings } from "./store-backups.ts";
+import { keepFreeFindings } from "./keep-free.ts";
 import { trashFindings } from "./trash.ts";
 import { unservedDirectoryFindings } from "./unserved-directory.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
@@ -39,6 +40,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     serverFindings,
     storageFindings,
     trashFindings,
+    keepFreeFindings,
     largeFileFindings,
     balanceFindings,
     waitingRepairFindings,

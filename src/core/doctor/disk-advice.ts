@@ -255,3 +255,8 @@ export function lastResortHints(map: ObservedMap, number: NodeNumber, damaged: r
   const remove = deadRemoval(number, `${condition}; stop it first, and ${keep}`);
   return canDrain(map, number) ? [remove] : [addition(map, condition), remove];
 }
+
+/** The command that takes this cluster's flags for retention. */
+export function serverCommandOf({ launch }: ClusterMap): string {
+  return launch?.listed ? "server LIST" : launch?.supervisedNodes ? "server DIR" : "supernode --data DIR";
+}

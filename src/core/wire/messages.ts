@@ -1282,6 +1282,11 @@ export interface Policy {
    * field, which turns it off.
    */
   readonly autoPurge?: boolean;
+  /**
+   * With automatic purging, writes push old data out while less than this percentage of a file system is free. It needs no store
+   * level: an older server drops or ignores the field, and then purges later.
+   */
+  readonly keepFreePercent?: number;
   /** since when all partitions have this quorum, Unix epoch; 0: not all have it yet */
   readonly sinceMs?: number;
 }
@@ -2849,6 +2854,7 @@ export interface RetentionFlags {
   readonly keepForMs: readonly number[];
   /** 1: on; 0: off */
   readonly autoPurge?: readonly number[];
+  readonly keepFreePercent?: readonly number[];
 }
 
 export interface JoinSuperNodeReply {

@@ -3,6 +3,8 @@
  * give way to new data. Each round first frees what nobody can read any more: free pages of the database, and dropped versions.
  * If that is not enough, it has the oldest candidates of a scan (candidate-scan.ts) purged by their coordinators
  * (reclaim-service.ts). Chunks are deleted by P22.
+ *
+ * Before the disk is low, `--keep-free` lets the writes of clients push out as much old data as they add (write-credit.ts).
  */
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
@@ -22,9 +24,17 @@ import {
   QUORUM_TIMEOUT_MS,
   REUSABLE_BYTES_MIN,
 } from "../../core/limits.ts";
-import type { Reclaimed } from "../../core/wire/messages.ts";
+import { SMALL_TRASH_SHARE, shortfallBytes } from "../../core/cluster/capacity/keep-free.ts";
+import { isInternalName } from "../../core/base/register-name.ts";
+import { isInline } from "../../core/register/head.ts";
+import { historyBytes } from "../../core/register/history-room.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import { ALL_BUCKETS, selectionsOf } from "./bucket-order.ts";
+import { WriteCredit } from "./write-credit.ts";
+import type { Accept, Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
-import { diskUsageOf } from "../health/disk-usage.ts";
+import { diskUsageOf, fileSystemSpaceOf } from "../health/disk-usage.ts";
 import { CandidateList } from "./candidate-list.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { type Candidate, isStored, type ScanParts, type Target } from "./file-candidates.ts";
@@ -47,6 +57,10 @@ const REPORTED_MS = 30_000;
 /** The pause after a scan that has left nothing to do: at least `msMin`, and `factor` times as long as the scan took. */
 const REST = { msMin: 10_000, factor: 20 };
 const REST_WHILE_WRITES_WAIT = { msMin: 1_000, factor: 3 };
+/** Once nothing has changed for `afterMs`, each pause between scans is as long as the idle time before it, up to `restMsMax`. */
+const IDLE = { afterMs: 300_000, restMsMax: 86_400_000 };
+/** An older version in an accept is being repaired, not written. */
+const NEW_VERSION_MS = 10_000;
 /** The pause between two steps in which the database shrinks, and the number of steps after which a round does its other work. */
 const SHRINK = { pauseMs: 10, stepsMax: 500 };
 /** Deleted small files that take less than this together are never purged, because that would free next to nothing. */
@@ -60,6 +74,10 @@ export interface AutoPurgeParts extends ScanParts {
 interface Timing {
   readonly endedMs: number;
   readonly tookMs: number;
+}
+
+function sizeOf(candidates: readonly Candidate[]): number {
+  return candidates.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
 export class AutoPurge {
@@ -91,6 +109,14 @@ export class AutoPurge {
   #isLowOnInodes = false;
   #isPurging = false;
   #hasWaitingWriter = false;
+  #buckets = ALL_BUCKETS;
+  readonly #credit = new WriteCredit();
+  /** When a client last wrote to this disk, or its writes last pushed something out (monotonic). */
+  #pushedMs = Number.NEGATIVE_INFINITY;
+  /** A summary of what scans depend on, and since when it has been the same (monotonic). */
+  #unchanged = { state: "", sinceMs: 0 };
+  /** Whether the last round has found less free space than `--keep-free` asks for. */
+  isBelowKeepFree = false;
 
   constructor(parts: AutoPurgeParts) {
     this.#parts = parts;
@@ -113,6 +139,22 @@ export class AutoPurge {
   tick({ isFull }: { readonly isFull: boolean }): void {
     this.#wasFull = isFull;
     this.#wake();
+  }
+
+  noteClientWrite(sizeBytes: number): void {
+    const { maps, runtime } = this.#parts;
+    if (!maps.map.policy.autoPurge || !maps.map.policy.keepFreePercent) return;
+    this.#credit.add(runtime.clock.wallMs(), sizeBytes);
+    this.#pushedMs = this.#nowMs;
+  }
+
+  /** Counts the small files in an accept that brings new bytes. */
+  noteAccept({ path, head, combined = [] }: Accept): void {
+    const accepted = isInternalName(path) ? undefined : readableHead(head);
+    if (accepted === undefined) return;
+    const sinceMs = this.#parts.runtime.clock.wallMs() - NEW_VERSION_MS;
+    for (const version of versionsOf(accepted).slice(0, 1 + combined.length))
+      if (isInline(version) && version.writtenAtMs > sinceMs) this.noteClientWrite(version.sizeBytes + historyBytes(version));
   }
 
   #wake(): void {
@@ -156,7 +198,7 @@ export class AutoPurge {
       yield candidate.sizeBytes;
     }
     // The lists are only the beginning of a trash of unknown size.
-    if (isUnderWay && (this.#large.hasMore || (takesSmall && this.#small.hasMore))) yield Number.POSITIVE_INFINITY;
+    if (isUnderWay && (this.#large.hasSpared || this.#large.hasMore || (takesSmall && this.#small.hasMore))) yield Number.POSITIVE_INFINITY;
   }
 
   /** Whether a chunk should wait for space, or for a scan that may find some. It waits for only one scan that finds nothing. */
@@ -269,18 +311,87 @@ export class AutoPurge {
     await this.#purged.checkOverdue();
     if (this.#missing().bytes > 0 && (await this.#shrink())) return true;
     const { bytes, inodes } = this.#missing();
+    this.#noteChanges();
+    const shortBytes = this.#shortBytes();
+    this.isBelowKeepFree = shortBytes > 0;
     if (bytes === 0 && inodes === 0) {
       // A scan also collects the chunks whose release was lost.
       if ((this.#hasWaitingWriter || this.#purged.has("overdue")) && this.#isScanDue) await this.#findCandidates();
       if (!this.#purged.has("unsure")) this.#searchedMs = this.#nowMs;
       this.#hasWaitingWriter = false;
-      return false;
+      this.#credit.limitTo(shortBytes);
+      return this.isBelowKeepFree && (await this.#giveWayToWrites());
     }
+    this.#credit.limitTo(0);
+    if (this.#isAsleep && this.#candidates.length === 0 && !this.#isScanDue) return false;
+    if (!this.#isTight && this.#isScanDue && (await this.#parts.trashIndex.oldSizes()) === undefined) return false;
     if (await this.#releaseDropped()) return true;
     if (this.#isScanDue) await this.#findCandidates();
+    return await this.#purgeNext(() => this.#nextBatch());
+  }
+
+  /** How much more free space `--keep-free` asks for. */
+  #shortBytes(): number {
+    const { keepFreePercent } = this.#parts.maps.map.policy;
+    return keepFreePercent ? shortfallBytes(keepFreePercent, fileSystemSpaceOf(this.#parts)) : 0;
+  }
+
+  /** The round of a disk that is below `--keep-free`, but not low. */
+  async #giveWayToWrites(): Promise<boolean> {
+    if (this.#nowMs - this.#pushedMs > IDLE.afterMs) return false;
+    await this.#releaseDropped();
+    const sizes = this.#credit.sizeBytes > 0 ? await this.#parts.trashIndex.oldSizes() : undefined;
+    if (sizes === undefined) return false;
+    const keptBytes = SMALL_TRASH_SHARE * fileSystemSpaceOf(this.#parts).sizeBytes;
+    // Writes that find only a small trash are forgotten. Otherwise a later deletion would let them push it out.
+    this.#credit.limitTo(sizes.values().reduce((sum, bytes) => sum + bytes, 0) - keptBytes);
+    this.#credit.limitTo(this.#shortBytes() - sizeOf(this.#purged.counted({ isTight: false })));
+    if (this.#credit.sizeBytes === 0) return false;
+    if (this.#isScanDue) await this.#findCandidates({ withDropped: false });
+    return await this.#purgeNext(() => this.#pushedOutBatch(keptBytes));
+  }
+
+  /** The oldest candidates for which clients have written enough since. It spends their credit. */
+  #pushedOutBatch(keptBytes: number): readonly Candidate[] {
+    const takesSmall = !this.#parts.store.needsRewrite();
+    // The index also counts versions that free nothing, so complete lists know better how much is left.
+    const hasMore = this.#large.hasMore || this.#small.hasMore;
+    let leftBytes = hasMore ? Number.POSITIVE_INFINITY : sizeOf(this.#candidates) + this.#buckets.sparedBytes;
+    const batch: Candidate[] = [];
+    for (const candidate of this.#candidates) {
+      const { dueMs, replacedAtMs, sample, sizeBytes } = candidate;
+      if (sample === undefined && !takesSmall) continue;
+      if (this.#obstacles.blocks(candidate)) {
+        if (this.#waitsForObstacle()) break;
+        continue;
+      }
+      leftBytes -= sizeBytes;
+      if (batch.length === BATCH_MAX || dueMs > this.#nowMs || replacedAtMs > this.#listedThroughMs(takesSmall)) break;
+      if (leftBytes < keptBytes || !this.#credit.spend(sizeBytes, replacedAtMs)) break;
+      batch.push(candidate);
+      this.#pushedMs = this.#nowMs;
+    }
+    return batch;
+  }
+
+  #noteChanges(): void {
+    const { store } = this.#parts;
+    const sizes = [store.sequence, store.copyBytes(), store.shardUsage().sizeBytes];
+    const state = [...sizes, this.#isLowOnBytes, this.#isLowOnInodes, this.#wasFull].join();
+    if (state !== this.#unchanged.state || this.#hasWaitingWriter) this.#unchanged = { state, sinceMs: this.#nowMs };
+  }
+
+  /** Scans never end for good, because locks expire and files change at other DataNodes without a trace on this one. */
+  get #isAsleep(): boolean {
+    const idleMs = this.#scan.endedMs - this.#unchanged.sinceMs;
+    return idleMs > IDLE.afterMs && this.#nowMs - this.#scan.endedMs < Math.min(idleMs, IDLE.restMsMax);
+  }
+
+  /** Returns false if nothing can be purged now. */
+  async #purgeNext(nextBatch: () => readonly Candidate[]): Promise<boolean> {
     if (this.#purged.isFull) return false;
     if (this.#isScanOutdated || (this.#missedNodes !== undefined && this.#waitsForObstacle())) return false;
-    const batch = this.#nextBatch();
+    const batch = nextBatch();
     if (batch.length === 0) return false;
     this.#isPurging = true;
     try {
@@ -297,7 +408,7 @@ export class AutoPurge {
       isUsedUp ||
       this.#drainedLists.length > 0 ||
       this.#isScanOutdated ||
-      this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST)
+(!this.#isAsleep &&       this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST))
     );
   }
 
@@ -352,7 +463,7 @@ export class AutoPurge {
   }
 
   /** Extends the lists that are drained. Now and then it begins again, because an older version may have become purgeable. */
-  async #findCandidates(): Promise<void> {
+  async #findCandidates({ withDropped } = { withDropped: true }): Promise<void> {
     const beganMs = this.#nowMs;
     const doubtful = this.#doubtfulNodes();
     const drained = this.#isScanOutdated || this.#hasRested(REST, this.#restart) ? [] : this.#drainedLists;
@@ -360,7 +471,7 @@ export class AutoPurge {
       let isComplete = drained.length === 0 ? await this.#restartLists() : this.#missedNodes === undefined;
       for (const list of drained) isComplete = (await list.extend()).isComplete && isComplete;
       this.#missedNodes = isComplete ? undefined : [...doubtful, ...this.#doubtfulNodes()];
-      await this.#scanDropped();
+if (withDropped)       await this.#scanDropped();
       await this.#worker.pause(1); // a waiting chunk tells by the clock that a scan has ended since it arrived
     } finally {
       this.#mergeLists();
@@ -374,11 +485,28 @@ export class AutoPurge {
   /** Returns false if older candidates may be missing. */
   async #restartLists(): Promise<boolean> {
     const { store, trashIndex } = this.#parts;
+    const sizes = (await trashIndex.oldSizes()) ?? new Map();
+    let isComplete = true;
+    for (const buckets of selectionsOf(sizes, fileSystemSpaceOf(this.#parts).sizeBytes, this.#space().usableBytes)) {
+      this.#buckets = buckets;
+      isComplete = await this.#listSelected();
+      const lists = store.needsRewrite() ? [this.#large] : [this.#large, this.#small];
+      const isTight = this.#isTight;
+      const usable = lists.flatMap((list) => list.candidates).filter((one) => !(isTight && this.#obstacles.blocks(one)));
+      const hasEnough = sizeOf(usable) >= buckets.littleBytes || (usable.length > 0 && lists.some((list) => list.hasMore));
+      if (hasEnough || !(this.#large.hasSpared || this.#small.hasSpared)) break;
+    }
+    return isComplete;
+  }
+
+  /** Fills the lists from the selected buckets. Returns false if older candidates may be missing. */
+  async #listSelected(): Promise<boolean> {
+    const { store, trashIndex } = this.#parts;
     const databaseBytes = databaseBytesOf(store);
     const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
-    const large = await this.#large.restart();
+    const large = await this.#large.restart(this.#buckets);
     const lacksOnlyInodes = this.#isLowOnInodes && !this.#isLowOnBytes;
-    const small = !lacksOnlyInodes && databaseBytes >= smallBytesMin ? await this.#small.restart() : undefined;
+    const small = !lacksOnlyInodes && databaseBytes >= smallBytesMin ? await this.#small.restart(this.#buckets) : undefined;
     const smallBytes = small === undefined ? 0 : Math.max(small.foundBytes, this.#small.hasMore ? trashIndex.inlineBytes : 0);
     if (smallBytes < smallBytesMin) this.#small.clear();
     this.#scan.canShrink = databaseBytes - smallBytes < FREE_BYTES_MIN / 2;

@@ -1,5 +1,6 @@
 /** The oldest candidates of one kind that automatic purging has not taken yet. Each scan continues where the last has ended. */
 import type { Worker } from "../../core/workers/worker.ts";
+import { ALL_BUCKETS, type BucketSelection } from "./bucket-order.ts";
 import { CANDIDATES_MAX, CandidateScan } from "./candidate-scan.ts";
 import type { Candidate, ScanParts } from "./file-candidates.ts";
 import type { Obstacles } from "./obstacles.ts";
@@ -10,12 +11,15 @@ export class CandidateList {
   readonly #obstacles: Obstacles;
   /** Whether the next scan can find something that the last one has not. */
   #hasAdvanced = false;
+  #buckets = ALL_BUCKETS;
+  /** Whether the list lacks files of buckets that are not selected. */
+  hasSpared = false;
   candidates: readonly Candidate[] = [];
   /** The list lacks the versions that were replaced after this time. */
   throughMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: ScanParts, worker: Worker, obstacles: Obstacles, kind: VersionKind) {
-    this.#newScan = () => new CandidateScan(parts, worker, kind);
+    this.#newScan = () => new CandidateScan(parts, worker, kind, this.#buckets);
     this.#obstacles = obstacles;
   }
 
@@ -30,7 +34,8 @@ export class CandidateList {
   }
 
   /** Begins again with the oldest versions. */
-  restart(): Promise<CandidateScan> {
+  restart(buckets: BucketSelection): Promise<CandidateScan> {
+    [this.#buckets, this.hasSpared] = [buckets, false];
     return this.#scanFrom(0, []);
   }
 
@@ -52,6 +57,7 @@ export class CandidateList {
     await scan.run(fromMs, (candidate) => this.#obstacles.blocks(candidate));
     this.candidates = [...new Map([...kept, ...scan.candidates].map((one) => [one.key, one])).values()];
     this.throughMs = scan.throughMs;
+    this.hasSpared ||= scan.hasSpared;
     this.#hasAdvanced = scan.throughMs > fromMs;
     return scan;
   }

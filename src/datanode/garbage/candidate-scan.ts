@@ -17,6 +17,7 @@ import type { Configuration, Replaced, ReplacedPage } from "../../core/wire/mess
 import { chunkOfShard } from "../../core/wire/stripe.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { chunkPages, pathPages, shardPages } from "../replica/store-pages.ts";
+import { ALL_BUCKETS, type BucketSelection } from "./bucket-order.ts";
 import { type Candidate, FileCandidates, type ScanParts } from "./file-candidates.ts";
 import { FILES_AT_ONCE, UNKNOWN_HEAD_BYTES } from "./file-window.ts";
 import { positionOf, type VersionKind } from "./trash-index.ts";
@@ -40,6 +41,7 @@ export class CandidateScan {
   readonly #parts: ScanParts;
   readonly #worker: Worker;
   readonly #kind: VersionKind;
+  readonly #buckets: BucketSelection;
   readonly #files: FileCandidates;
   readonly #seen = new BoundedCache<Path, null>(SEEN_CHARACTERS_MAX, (_, path) => path.length);
   readonly #seenLarge = new BoundedCache<Path, null>(SEEN_CHARACTERS_MAX, (_, path) => path.length);
@@ -53,8 +55,11 @@ export class CandidateScan {
   throughMs = Number.POSITIVE_INFINITY;
   /** The size of the candidates that were found, including those that are too young to be returned. */
   foundBytes = 0;
+  /** Whether a file was passed over, because its bucket is not selected. */
+  hasSpared = false;
 
-  constructor(parts: ScanParts, worker: Worker, kind: VersionKind) {
+  constructor(parts: ScanParts, worker: Worker, kind: VersionKind, buckets: BucketSelection = ALL_BUCKETS) {
+    this.#buckets = buckets;
     this.#parts = parts;
     this.#worker = worker;
     this.#kind = kind;
@@ -180,8 +185,11 @@ export class CandidateScan {
       if ((found?.chunkCount ?? 0) >= MANY_CHUNKS) this.#seenLarge.set(path, null);
       for (const candidate of found?.candidates ?? []) this.#add(candidate);
     };
+    const selected = files.filter(({ path }) => this.#buckets.includes(path));
+    this.hasSpared ||= selected.length < files.length;
+    if (selected.length === 0) await this.#worker.yieldIfDue();
     await inParallel(
-      files,
+      selected,
       FILES_AT_ONCE,
       ({ headBytes }) => headBytes,
       ({ path }) => this.#worker.slice.run(() => examine(path)),

@@ -12,13 +12,14 @@ import type { Path } from "../../core/base/ids.ts";
 import { isInternalName } from "../../core/base/register-name.ts";
 import { isKept } from "../../core/cluster/retention/versioning.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, FREE_BYTES_MIN, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, FREE_BYTES_MIN, MIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { isInline } from "../../core/register/head.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Replaced, ReplacedPage } from "../../core/wire/messages.ts";
 import { Backlog } from "../../core/workers/backlog.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { type OldSizes, trashOwnerOf } from "./bucket-order.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 
 /** Where the bytes of a version are. Each kind has a list of its own. */
@@ -49,6 +50,8 @@ export interface TrashIndexParts extends ChunkCollectorParts {
 /** What is indexed of a file: the size of its old inline versions, and when its versions were replaced. */
 interface FileEntries extends Record<VersionKind, number[]> {
   inlineBytes: number;
+  /** The size of the old versions with chunks, unless their bucket keeps them. Shared chunks count for each version. */
+  chunkedBytes: number;
 }
 
 type Hints = Map<string, string | undefined>;
@@ -64,6 +67,9 @@ export class TrashIndex {
   /** A low disk waits for the changes up to this sequence. */
   #urgentSequence = 0;
   #hasFailed = false;
+  /** The sums of the entries for each bucket. They are computed when they are first needed, and then kept up to date. */
+  #sizes: Map<Path, number> | undefined;
+  #lacksSizes = false;
   /** The space that all indexed inline versions take. */
   inlineBytes: number;
 
@@ -105,6 +111,30 @@ export class TrashIndex {
     return { entries, hasMore: entries.length >= PAGE_ENTRIES, isStale };
   }
 
+  /**
+   * Estimates each bucket's old data on this disk from the heads here: a DataNode has about the same share of the heads as of the
+   * chunks. Undefined while the sums are being computed. @throws QdfsError SHUTTING_DOWN
+   */
+  async oldSizes(): Promise<OldSizes | undefined> {
+    this.#lacksSizes = this.#sizes === undefined;
+    const isCurrent = await this.#catchUp();
+    return this.#hasFailed || (this.#sizes && (isCurrent || this.#sizes.size > 0)) ? new Map(this.#sizes) : undefined;
+  }
+
+  async #sumSizes(): Promise<void> {
+    const { replica, store } = this.#parts;
+    const sizes = new Map<Path, number>();
+    for (let after: string | undefined = KEY.file; after !== undefined && !this.worker.isStopped; ) {
+      const from: string = after;
+      const hints = await replica.readBetweenCommits(() => store.hintsAfter(from, PAGE_ENTRIES));
+      const files = hints.filter(([key]) => key.startsWith(KEY.file));
+      for (const [key, text] of files) addSize(sizes, key, oldBytesIn(text));
+      after = files.at(-1)?.[0];
+      await this.worker.yieldIfDue();
+    }
+    [this.#sizes, this.#lacksSizes] = [sizes, false];
+  }
+
   /** Has the file's entries compared with its head. If too many wait for that, a later search reports it again. */
   doubt(path: Path): void {
     if (this.#doubted.size < DOUBTED_MAX && this.#parts.store.hint(KEY.file + path) !== undefined) this.#doubted.add(path);
@@ -115,12 +145,13 @@ export class TrashIndex {
     const { clock } = this.#parts.runtime;
     const { sequence } = this.#parts.store;
     const untilMs = clock.monotonicMs() + CATCH_UP_MS;
-    if (this.#sequence < sequence || this.#doubted.size > 0) {
+    const isBehind = (): boolean => this.#sequence < sequence || this.#lacksSizes;
+    if (isBehind() || this.#doubted.size > 0) {
       [this.#urgentSequence, this.#hasFailed] = [sequence, false];
       this.worker.endPauses();
       this.worker.wake();
     }
-    while (this.#sequence < sequence && !this.#hasFailed && !this.worker.isStopped && clock.monotonicMs() < untilMs)
+    while (isBehind() && !this.#hasFailed && !this.worker.isStopped && clock.monotonicMs() < untilMs)
       await this.#progress.for(untilMs - clock.monotonicMs());
     if (this.worker.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
     return this.#sequence >= sequence;
@@ -131,6 +162,7 @@ export class TrashIndex {
     const { maps, runtime, store } = this.#parts;
     const { sequence } = store;
     try {
+      if (this.#lacksSizes) await this.#sumSizes();
       while ((this.#sequence < sequence || this.#doubted.size > 0) && maps.map.policy.autoPurge && !this.worker.isStopped) {
         const beganMs = runtime.clock.monotonicMs();
         await this.#indexPage();
@@ -165,8 +197,11 @@ export class TrashIndex {
     if (hints.size > 0 || through - this.#savedSequence >= UNSAVED_CHANGES_MAX) {
       if (files.freeBytes() + store.reusableBytes() < WRITABLE_ABOVE_BYTES)
         throw new QdfsError("STORAGE_FULL", "the disk has no room for the index of old versions");
+      const changed = this.#sizes ? [...hints].filter(([key]) => key.startsWith(KEY.file)) : [];
+      const growth = changed.map(([key, text]) => ({ key, bytes: oldBytesIn(text) - oldBytesIn(store.hint(key)) }));
       await replica.write({ hints: [...hints.set(KEY.state, `${through},${inlineBytes}`)] });
       this.#savedSequence = through;
+      if (this.#sizes) for (const { key, bytes } of growth) addSize(this.#sizes, key, bytes);
     }
     this.worker.advance(changes.length);
     [this.#sequence, this.inlineBytes] = [through, inlineBytes];
@@ -174,13 +209,14 @@ export class TrashIndex {
 
   /** Versions from a period of versioning are left out, because that exemption never ends. */
   async #entriesOf(path: Path, head: Head | undefined): Promise<FileEntries> {
-    const entries: FileEntries = { inlineBytes: 0, chunked: [], inline: [] };
+    const entries: FileEntries = { inlineBytes: 0, chunkedBytes: 0, chunked: [], inline: [] };
     if (head === undefined || head.history.length === 0 || this.worker.isStopped) return entries;
-    const versioned = (await this.#parts.coordinator.buckets.of(path))?.versioned ?? [];
+    const { versioned = [], periods = [] } = (await this.#parts.coordinator.buckets.of(path)) ?? {};
     for (const [at, version] of head.history.entries()) {
       if (version.tombstone || isKept(versioned, version.writtenAtMs)) continue;
       entries[isInline(version) ? "inline" : "chunked"].push((head.history[at - 1] ?? head.current).writtenAtMs);
       if (isInline(version)) entries.inlineBytes += version.sizeBytes + historyBytes(version);
+      else if (!isKept(periods, version.writtenAtMs)) entries.chunkedBytes += version.sizeBytes;
     }
     return entries;
   }
@@ -191,7 +227,7 @@ export class TrashIndex {
     const text =
       entries.chunked.length + entries.inline.length === 0
         ? undefined
-        : `${entries.inlineBytes} ${entries.chunked} ${entries.inline}`;
+        : `${entries.inlineBytes} ${entries.chunked} ${entries.inline} ${entries.chunkedBytes}`;
     if (text === stored) return 0;
     hints.set(KEY.file + path, text);
     const [[inlineBytes = 0] = [], chunked = [], inline = []] = (stored ?? "").split(" ").map(numbersIn);
@@ -210,6 +246,19 @@ export class TrashIndex {
 /** The UTF-8 bytes of this text give the order of the index. */
 export function positionOf({ atMs, path }: Pick<Replaced, "atMs" | "path">): string {
   return `${Math.min(Math.max(0, atMs), 10 ** TIME_DIGITS - 1)}`.padStart(TIME_DIGITS, "0") + path;
+}
+
+/** The size of the old versions in a file's hint. Release 0.8.0 records none for versions with chunks, so each counts as 1 MiB. */
+function oldBytesIn(text: string | undefined): number {
+  const [[inlineBytes = 0] = [], chunked = [], , [chunkedBytes] = []] = (text ?? "").split(" ").map(numbersIn);
+  return inlineBytes + (chunkedBytes ?? chunked.length * MIB);
+}
+
+function addSize(sizes: Map<Path, number>, fileKey: string, bytes: number): void {
+  const bucket = trashOwnerOf(fileKey.slice(KEY.file.length));
+  const sumBytes = (sizes.get(bucket) ?? 0) + bytes;
+  if (sumBytes > 0) sizes.set(bucket, sumBytes);
+  else sizes.delete(bucket);
 }
 
 function numbersIn(text: string | undefined): number[] {

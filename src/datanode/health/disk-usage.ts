@@ -5,6 +5,7 @@
  */
 
 import type { DiskUsage } from "../../core/cluster/capacity/headroom.ts";
+import type { FileSystemSpace } from "../../core/cluster/capacity/keep-free.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
 import type { FileSystemUse } from "../../core/wire/messages.ts";
 
@@ -22,6 +23,11 @@ export interface DiskCheck {
 /** `extraBytes` are counted in addition to the stored data, such as the free pages of the database. */
 export function diskUsageOf({ files, store }: DiskUsageParts, extraBytes = 0): DiskUsage {
   return { ...usedSpaceOf(store.usage().bytes + extraBytes, files.fileSystem?.()), freeBytes: files.freeBytes() };
+}
+
+export function fileSystemSpaceOf({ files, store }: DiskUsageParts): FileSystemSpace {
+  const freeBytes = files.freeBytes();
+  return { sizeBytes: (files.fileSystem?.()?.usedBytes ?? store.usage().bytes) + freeBytes, freeBytes };
 }
 
 export function usedSpaceOf(logicalBytes: number, fileSystem: FileSystemUse | undefined): Omit<DiskUsage, "freeBytes"> {

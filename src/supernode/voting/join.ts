@@ -1,5 +1,6 @@
 /** How a SuperNode asks to be a member of a cluster. Any member passes the request on to the leader (members.ts). */
 
+import { KEEP_FREE_PERCENT_MAX } from "../../core/cluster/capacity/keep-free.ts";
 import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
@@ -86,7 +87,7 @@ export async function askAnyMember<T>(asking: JoinOptions, ask: (address: string
   });
 }
 
-function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoPurge }: Retention): RetentionFlags {
+function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoPurge, keepFreePercent }: Retention): RetentionFlags {
   const listOf = (value: number | undefined): readonly number[] => (value === undefined ? [] : [value]);
   return {
     tombstoneGraceMs: listOf(tombstoneGraceMs),
@@ -94,6 +95,7 @@ function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoP
     keepVersions: listOf(keepVersions),
     keepForMs: listOf(keepForMs),
     autoPurge: autoPurge === undefined ? [] : [Number(autoPurge)],
+    keepFreePercent: listOf(keepFreePercent),
   };
 }
 
@@ -101,11 +103,14 @@ function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoP
 export function retentionIn(flags: RetentionFlags | null | undefined): Retention {
   if (flags?.keepVersions.some((count) => count > KEEP_VERSIONS_MAX))
     throw new QdfsError("BAD_REQUEST", `at most ${KEEP_VERSIONS_MAX} versions can be kept`);
+  if (flags?.keepFreePercent?.some((percent) => percent > KEEP_FREE_PERCENT_MAX))
+    throw new QdfsError("BAD_REQUEST", `at most ${KEEP_FREE_PERCENT_MAX} % of a disk can be kept free`);
   return {
     tombstoneGraceMs: flags?.tombstoneGraceMs[0],
     orphanAgeMs: flags?.orphanAgeMs[0],
     keepVersions: flags?.keepVersions[0],
     keepForMs: flags?.keepForMs[0],
     autoPurge: flags?.autoPurge?.map(Boolean)[0],
+    keepFreePercent: flags?.keepFreePercent?.[0],
   };
 }

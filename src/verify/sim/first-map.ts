@@ -11,6 +11,7 @@ import { SECURE } from "./signed-maps.ts";
 export interface ClusterShape {
   /** Automatic purging is on (P60). */
   readonly autoPurge?: boolean | undefined;
+  readonly keepFreePercent?: number | undefined;
   readonly n: number;
   readonly w: number;
   readonly r: number;
@@ -129,6 +130,7 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
       keepVersions,
       ...garbage,
       ...(shape.autoPurge && { autoPurge: true }),
+      ...(shape.keepFreePercent && { keepFreePercent: shape.keepFreePercent }),
     },
     nodes,
     partitions: firstAssignment(nodes, { n, w, r }, partitions),

@@ -75,6 +75,16 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ["more gives way than is needed for inodes", "missing.inodes -= candidate.inodes;", "", "thresholds"],
     ["space that the file system reports late is purged again", "spareBytes + unreportedBytes", "spareBytes", "late in"],
   ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge.ts", "test/datanode/garbage/shared-disk.test.ts", [
+    ["more gives way than clients have written", "!this.#credit.spend(sizeBytes, replacedAtMs)", "false", "as much as"],
+    ["a small trash gives way before the disk is low", "leftBytes < keptBytes", "false", "renamed files"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/write-credit.ts", "test/datanode/garbage/shared-disk.test.ts", [
+    ["a deletion spends earlier writes", "atMs > afterMs", "true", "deleted after"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/candidate-scan.ts", "test/datanode/garbage/shared-disk.test.ts", [
+    ["a busy bucket empties a quiet one's trash", "this.#buckets.includes(path)", "true", "quiet bucket"],
+  ]),
   ...disabledGuards("src/datanode/garbage/head-search.ts", "test/datanode/garbage/purging-work.test.ts", [
     ["the search for a stray file skips old versions", "versionsOf(head)", "[head.current]", "stray"],
     ["the search for a stray file skips damaged heads", "head === undefined ||", "head !== undefined &&", "stray"],

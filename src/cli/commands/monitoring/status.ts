@@ -163,6 +163,7 @@ function rowOf(map: ClusterMap, status: StatusReply, layout: Layout, mirrors?: r
     rebalance,
     garbage,
     autoPurge: policy.autoPurge ?? false,
+    keepFreePercent: policy.keepFreePercent ?? 0,
     storeLevel,
     storage: status.storage ?? null,
     mirrors: mirrors?.map(mirrorRow) ?? null,

@@ -22,7 +22,7 @@ import { DEFAULTS } from "../../flags/defaults.ts";
 import { keyFilesOf } from "../../flags/encryption-flags.ts";
 import { applyMemory } from "../../flags/memory-flag.ts";
 import { DATANODE_PORT } from "../../flags/options.ts";
-import { retentionOf, retentionOfNewServer, retentionOptions } from "../../flags/retention-flags.ts";
+import { retentionOf, retentionOfNewServer, retentionOptions, withKeepFreeDefault } from "../../flags/retention-flags.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import type { Output } from "../../output/output.ts";
@@ -168,6 +168,7 @@ export class SuperNodeCommand extends ServerCommand {
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
   readonly autoPurge = retentionOptions.autoPurge();
+  readonly keepFree = retentionOptions.keepFree();
   readonly data = Option.String("--data", {
     description: `DIR data directory; created if missing (default, only for a trial on 127.0.0.1: ./${trialDirectoryName("supernode", "PORT")})`,
   });
@@ -229,7 +230,7 @@ export class SuperNodeCommand extends ServerCommand {
       quorum,
       weightsBySize,
       expect,
-      retention: this.serverDefaults && isFounding ? retentionOfNewServer(retention, (text) => output.notice(text)) : retention,
+      retention: isFounding ? withKeepFreeDefault(this.serverDefaults ? retentionOfNewServer(retention, (text) => output.notice(text)) : retention) : retention,
       replaceAfterMs,
       adaptive,
       recoverFrom,

@@ -141,6 +141,7 @@ export class UpCommand extends GatewayCommand {
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
   readonly autoPurge = retentionOptions.autoPurge();
+  readonly keepFree = retentionOptions.keepFree();
 
   override async run(output: Output): Promise<Exit> {
     if (!this.temp) await this.awaitDisk(output, this.data ?? DATA_DEFAULT);

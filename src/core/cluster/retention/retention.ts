@@ -22,6 +22,8 @@ export interface Retention {
   readonly orphanAgeMs?: number | undefined;
   /** Whether all of this gives way when a disk runs low (P60). */
   readonly autoPurge?: boolean | undefined;
+  /** With `autoPurge`, writes push old data out while less than this percentage of a file system is free. */
+  readonly keepFreePercent?: number | undefined;
 }
 
 /** Returns the policy with the requested retention, or the same object if nothing changes. */
@@ -31,13 +33,15 @@ export function withRetention(policy: Policy, asked: Retention): Policy {
   const ageMs = asked.orphanAgeMs ?? orphanAgeMs(policy);
   const keepForMs = asked.keepForMs ?? policy.keepForMs ?? 0;
   const autoPurge = asked.autoPurge ?? policy.autoPurge ?? false;
+  const keepFreePercent = asked.keepFreePercent ?? policy.keepFreePercent ?? 0;
   const same =
+    keepFreePercent === (policy.keepFreePercent ?? 0) &&
     autoPurge === (policy.autoPurge ?? false) &&
     keepVersions === policy.keepVersions &&
     keepForMs === (policy.keepForMs ?? 0) &&
     graceMs === tombstoneGraceMs(policy) &&
     ageMs === orphanAgeMs(policy);
-  return same ? policy : { ...policy, keepVersions, keepForMs, tombstoneGraceMs: graceMs, orphanAgeMs: ageMs, autoPurge };
+  return same ? policy : { ...policy, keepVersions, keepForMs, tombstoneGraceMs: graceMs, orphanAgeMs: ageMs, autoPurge, keepFreePercent };
 }
 
 /**

@@ -2436,7 +2436,7 @@ function writeGone(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(18).string(m.diskId);
 }
 function readPolicy(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, sinceMs: 0 };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2451,6 +2451,7 @@ function readPolicy(r: StrictReader, outer: number): Message {
       case 248: m.orphanAgeMs = r.uint64(); break;
       case 256: m.keepForMs = r.uint64(); break;
       case 320: m.autoPurge = r.bool(); break;
+      case 328: m.keepFreePercent = r.uint32(); break;
       case 64: m.sinceMs = r.uint64(); break;
       default: r.skip(tag);
     }
@@ -2471,6 +2472,7 @@ function writePolicy(w: DirectWriter, m: Message): void {
   if (m.orphanAgeMs != null) w.uint32(248).uint64(m.orphanAgeMs);
   if (m.keepForMs != null) w.uint32(256).uint64(m.keepForMs);
   if (m.autoPurge != null) w.uint32(320).bool(m.autoPurge);
+  if (m.keepFreePercent != null) w.uint32(328).uint32(m.keepFreePercent);
 }
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };
@@ -5283,7 +5285,7 @@ function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
   if (m.retention != null) { w.uint32(26).fork(); writeRetentionFlags(w, m.retention); w.ldelim(); }
 }
 function readRetentionFlags(r: StrictReader, outer: number): Message {
-  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [], autoPurge: [] };
+  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [], autoPurge: [], keepFreePercent: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5292,6 +5294,7 @@ function readRetentionFlags(r: StrictReader, outer: number): Message {
       case 26: case 24: r.uint64s(tag, m.keepVersions); break;
       case 34: case 32: r.uint64s(tag, m.keepForMs); break;
       case 42: case 40: r.uint64s(tag, m.autoPurge); break;
+      case 50: case 48: r.uint64s(tag, m.keepFreePercent); break;
       default: r.skip(tag);
     }
   }
@@ -5304,6 +5307,7 @@ function writeRetentionFlags(w: DirectWriter, m: Message): void {
   if (m.keepVersions?.length > 0) { w.uint32(26).fork(); for (const value of m.keepVersions) w.uint64(value); w.ldelim(); }
   if (m.keepForMs?.length > 0) { w.uint32(34).fork(); for (const value of m.keepForMs) w.uint64(value); w.ldelim(); }
   if (m.autoPurge?.length > 0) { w.uint32(42).fork(); for (const value of m.autoPurge) w.uint64(value); w.ldelim(); }
+  if (m.keepFreePercent?.length > 0) { w.uint32(50).fork(); for (const value of m.keepFreePercent) w.uint64(value); w.ldelim(); }
 }
 function readJoinSuperNodeReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
