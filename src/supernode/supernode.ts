@@ -190,7 +190,9 @@ export class SuperNode implements SuperNodeCalls {
           "--auto-purge has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",
         );
       if (retention.keepFreePercent && !map.policy.keepFreePercent)
-        runtime.log.warn("--keep-free has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded");
+        runtime.log.warn(
+          "--keep-free has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",
+        );
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       if (!this.#stopped) runtime.log.warn("the leader has not taken the flags for retention", { error: messageOf(error) });

@@ -92,7 +92,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
       orphanAgeMs: 0,
       keepForMs: 0,
       autoPurge: false,
-keepFreePercent: 0,
+      keepFreePercent: 0,
     },
     nodes: [testNode(1), testNode(2), testNode(3)],
     partitions: Array.from({ length: PARTITIONS }, () => everywhere),

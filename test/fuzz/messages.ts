@@ -254,7 +254,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         orphanAgeMs: 0,
         keepForMs: 0,
         autoPurge: false,
-keepFreePercent: 0,
+        keepFreePercent: 0,
       },
       nodes: nodes.map((node) => ({
         number: node,

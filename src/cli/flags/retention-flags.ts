@@ -50,7 +50,14 @@ export interface RetentionFlags {
 const NO_AGE_LIMIT = "off";
 
 /** @throws QdfsError BAD_USAGE */
-export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor, autoPurge, keepFree }: RetentionFlags): Retention {
+export function retentionOf({
+  tombstoneGrace,
+  orphanAge,
+  keepVersions,
+  keepFor,
+  autoPurge,
+  keepFree,
+}: RetentionFlags): Retention {
   return {
     tombstoneGraceMs: tombstoneGrace === undefined ? undefined : parseAge(tombstoneGrace, "--tombstone-grace"),
     orphanAgeMs: orphanAge === undefined ? undefined : parseAge(orphanAge, "--orphan-age"),
@@ -91,7 +98,10 @@ export function withKeepFreeDefault(asked: Retention): Retention {
 function parseKeepFree(text: string): number {
   const percent = text === "off" ? 0 : Number(/^(\d+) ?%?$/.exec(text)?.[1]);
   if (percent <= KEEP_FREE_PERCENT_MAX) return percent;
-  throw new QdfsError("BAD_USAGE", `--keep-free takes a percentage from 0 to ${KEEP_FREE_PERCENT_MAX}, as in 20%, not ${JSON.stringify(text)}`);
+  throw new QdfsError(
+    "BAD_USAGE",
+    `--keep-free takes a percentage from 0 to ${KEEP_FREE_PERCENT_MAX}, as in 20%, not ${JSON.stringify(text)}`,
+  );
 }
 
 function parseAutoPurge(text: string): boolean {

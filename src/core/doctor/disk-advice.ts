@@ -257,6 +257,6 @@ export function lastResortHints(map: ObservedMap, number: NodeNumber, damaged: r
 }
 
 /** The command that takes this cluster's flags for retention. */
-export function serverCommandOf({ launch }: ClusterMap): string {
+export function serverCommandOf({ launch }: Pick<ObservedMap, "launch">): string {
   return launch?.listed ? "server LIST" : launch?.supervisedNodes ? "server DIR" : "supernode --data DIR";
 }

@@ -4,9 +4,9 @@ import { formatSize } from "../base/units.ts";
 import { bytesBeforePurging } from "../cluster/capacity/headroom.ts";
 import { KEEP_FREE_PERCENT_DEFAULT, SMALL_TRASH_SHARE, shortfallBytes } from "../cluster/capacity/keep-free.ts";
 import type { NodeStatus } from "../wire/messages.ts";
+import { serverCommandOf } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
-import { serverCommandOf } from "./disk-advice.ts";
 
 function diskBytesOf({ fileSystem, usedBytes, freeBytes }: NodeStatus): number {
   return (fileSystem?.usedBytes ?? usedBytes) + freeBytes;

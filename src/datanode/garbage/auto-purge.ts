@@ -13,6 +13,8 @@ import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { isInternalName } from "../../core/base/register-name.ts";
+import { SMALL_TRASH_SHARE, shortfallBytes } from "../../core/cluster/capacity/keep-free.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
@@ -24,17 +26,14 @@ import {
   QUORUM_TIMEOUT_MS,
   REUSABLE_BYTES_MIN,
 } from "../../core/limits.ts";
-import { SMALL_TRASH_SHARE, shortfallBytes } from "../../core/cluster/capacity/keep-free.ts";
-import { isInternalName } from "../../core/base/register-name.ts";
 import { isInline } from "../../core/register/head.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { ALL_BUCKETS, selectionsOf } from "./bucket-order.ts";
-import { WriteCredit } from "./write-credit.ts";
 import type { Accept, Reclaimed } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { diskUsageOf, fileSystemSpaceOf } from "../health/disk-usage.ts";
+import { ALL_BUCKETS, selectionsOf } from "./bucket-order.ts";
 import { CandidateList } from "./candidate-list.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { type Candidate, isStored, type ScanParts, type Target } from "./file-candidates.ts";
@@ -43,6 +42,7 @@ import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
 import { Obstacles } from "./obstacles.ts";
 import { COLLECT_MS, PurgedSpace } from "./purged-space.ts";
 import { UndeliveredChanges } from "./undelivered.ts";
+import { WriteCredit } from "./write-credit.ts";
 
 const BATCH_MAX = 256;
 /** How long a round waits for the search for dropped chunks. In a large store, that search goes on in the background. */
@@ -198,7 +198,8 @@ export class AutoPurge {
       yield candidate.sizeBytes;
     }
     // The lists are only the beginning of a trash of unknown size.
-    if (isUnderWay && (this.#large.hasSpared || this.#large.hasMore || (takesSmall && this.#small.hasMore))) yield Number.POSITIVE_INFINITY;
+    if (isUnderWay && (this.#large.hasSpared || this.#large.hasMore || (takesSmall && this.#small.hasMore)))
+      yield Number.POSITIVE_INFINITY;
   }
 
   /** Whether a chunk should wait for space, or for a scan that may find some. It waits for only one scan that finds nothing. */
@@ -312,6 +313,7 @@ export class AutoPurge {
     if (this.#missing().bytes > 0 && (await this.#shrink())) return true;
     const { bytes, inodes } = this.#missing();
     this.#noteChanges();
+    this.#noteRemovals();
     const shortBytes = this.#shortBytes();
     this.isBelowKeepFree = shortBytes > 0;
     if (bytes === 0 && inodes === 0) {
@@ -348,6 +350,7 @@ export class AutoPurge {
     this.#credit.limitTo(this.#shortBytes() - sizeOf(this.#purged.counted({ isTight: false })));
     if (this.#credit.sizeBytes === 0) return false;
     if (this.#isScanDue) await this.#findCandidates({ withDropped: false });
+    this.#noteRemovals();
     return await this.#purgeNext(() => this.#pushedOutBatch(keptBytes));
   }
 
@@ -372,6 +375,11 @@ export class AutoPurge {
       this.#pushedMs = this.#nowMs;
     }
     return batch;
+  }
+
+  #noteRemovals(): void {
+    const { maps, trashIndex } = this.#parts;
+    if (maps.map.nodes.length > 1) this.#credit.noteRemoved(trashIndex.removedBytes);
   }
 
   #noteChanges(): void {
@@ -408,7 +416,7 @@ export class AutoPurge {
       isUsedUp ||
       this.#drainedLists.length > 0 ||
       this.#isScanOutdated ||
-(!this.#isAsleep &&       this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST))
+      (!this.#isAsleep && this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST))
     );
   }
 
@@ -471,7 +479,7 @@ export class AutoPurge {
       let isComplete = drained.length === 0 ? await this.#restartLists() : this.#missedNodes === undefined;
       for (const list of drained) isComplete = (await list.extend()).isComplete && isComplete;
       this.#missedNodes = isComplete ? undefined : [...doubtful, ...this.#doubtfulNodes()];
-if (withDropped)       await this.#scanDropped();
+      if (withDropped) await this.#scanDropped();
       await this.#worker.pause(1); // a waiting chunk tells by the clock that a scan has ended since it arrived
     } finally {
       this.#mergeLists();

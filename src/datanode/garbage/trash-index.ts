@@ -70,6 +70,8 @@ export class TrashIndex {
   /** The sums of the entries for each bucket. They are computed when they are first needed, and then kept up to date. */
   #sizes: Map<Path, number> | undefined;
   #lacksSizes = false;
+  /** How much has left these sums so far. */
+  removedBytes = 0;
   /** The space that all indexed inline versions take. */
   inlineBytes: number;
 
@@ -118,7 +120,15 @@ export class TrashIndex {
   async oldSizes(): Promise<OldSizes | undefined> {
     this.#lacksSizes = this.#sizes === undefined;
     const isCurrent = await this.#catchUp();
-    return this.#hasFailed || (this.#sizes && (isCurrent || this.#sizes.size > 0)) ? new Map(this.#sizes) : undefined;
+    const isUsable = this.#sizes !== undefined && (isCurrent || this.#sizes.size > 0);
+    if (!isUsable && !this.#hasFailed) return undefined;
+    return new Map(this.#sizes?.entries().map(([bucket, bytes]) => [bucket, bytes * this.#storedShare]));
+  }
+
+  /** With erasure coding, a version takes less than its size for each replica of its head. */
+  get #storedShare(): number {
+    const { policy, storage } = this.#parts.maps.map;
+    return storage?.k ? (storage.k + storage.m) / storage.k / policy.n : 1;
   }
 
   async #sumSizes(): Promise<void> {
@@ -202,6 +212,7 @@ export class TrashIndex {
       await replica.write({ hints: [...hints.set(KEY.state, `${through},${inlineBytes}`)] });
       this.#savedSequence = through;
       if (this.#sizes) for (const { key, bytes } of growth) addSize(this.#sizes, key, bytes);
+      for (const { bytes } of growth) this.removedBytes += Math.max(0, -bytes) * this.#storedShare;
     }
     this.worker.advance(changes.length);
     [this.#sequence, this.inlineBytes] = [through, inlineBytes];

@@ -10,6 +10,10 @@ export class WriteCredit {
   /** Oldest first. The times are those of the wall clock. */
   #writes: { readonly atMs: number; sizeBytes: number }[] = [];
 
+  /** What was spent on purges that have not shown in `noteRemoved` yet, and the last total given to it. */
+  #prepaidBytes = 0;
+  #removedBytes = 0;
+
   get sizeBytes(): number {
     return this.#writes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
@@ -26,11 +30,27 @@ export class WriteCredit {
 
   /** Forgets the oldest writes beyond this size. */
   limitTo(bytesMax: number): void {
-    this.spend(this.sizeBytes - Math.max(0, Math.floor(bytesMax)), Number.NEGATIVE_INFINITY);
+    this.#take(this.sizeBytes - Math.max(0, Math.floor(bytesMax)), Number.NEGATIVE_INFINITY);
+  }
+
+  /**
+   * Takes the total of the old data that has left the disk. What other DataNodes have purged uses up writes here, too. Otherwise
+   * each replica of a write would push out other data.
+   */
+  noteRemoved(totalBytes: number): void {
+    const unpaidBytes = totalBytes - this.#removedBytes - this.#prepaidBytes;
+    [this.#removedBytes, this.#prepaidBytes] = [totalBytes, Math.max(0, -unpaidBytes)];
+    this.limitTo(this.sizeBytes - unpaidBytes);
   }
 
   /** Uses up writes that came after `afterMs`. Returns false, and uses none, if there are not enough. */
   spend(sizeBytes: number, afterMs: number): boolean {
+    const isPaid = this.#take(sizeBytes, afterMs);
+    if (isPaid) this.#prepaidBytes += sizeBytes;
+    return isPaid;
+  }
+
+  #take(sizeBytes: number, afterMs: number): boolean {
     const later = this.#writes.filter(({ atMs }) => atMs > afterMs);
     if (later.reduce((sum, write) => sum + write.sizeBytes, 0) < sizeBytes) return false;
     let leftBytes = Math.max(0, sizeBytes);

@@ -1,10 +1,10 @@
 /** How a SuperNode asks to be a member of a cluster. Any member passes the request on to the leader (members.ts). */
 
-import { KEEP_FREE_PERCENT_MAX } from "../../core/cluster/capacity/keep-free.ts";
 import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { KEEP_FREE_PERCENT_MAX } from "../../core/cluster/capacity/keep-free.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
@@ -87,7 +87,14 @@ export async function askAnyMember<T>(asking: JoinOptions, ask: (address: string
   });
 }
 
-function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoPurge, keepFreePercent }: Retention): RetentionFlags {
+function flagsOf({
+  tombstoneGraceMs,
+  orphanAgeMs,
+  keepVersions,
+  keepForMs,
+  autoPurge,
+  keepFreePercent,
+}: Retention): RetentionFlags {
   const listOf = (value: number | undefined): readonly number[] => (value === undefined ? [] : [value]);
   return {
     tombstoneGraceMs: listOf(tombstoneGraceMs),

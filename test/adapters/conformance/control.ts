@@ -30,7 +30,7 @@ const POLICY = {
   orphanAgeMs: 0,
   keepForMs: 0,
   autoPurge: true,
-keepFreePercent: 20,
+  keepFreePercent: 20,
   sinceMs: 1_700_000_000_000,
 };
 const NODE = {

@@ -18,7 +18,7 @@ export const MAP: ClusterMap = {
     orphanAgeMs: 0,
     keepForMs: 0,
     autoPurge: true,
-keepFreePercent: 20,
+    keepFreePercent: 20,
   },
   nodes: [
     {

@@ -41,7 +41,10 @@ async function start(shape = {}) {
 
 /** Other programs keep the file system this full, but it is not low. Its size is scaled down to that of the test's files. */
 function sharedDisk(usedShare: number) {
-  return spyOn(diskUsage, "fileSystemSpaceOf").mockReturnValue({ sizeBytes: DISK_BYTES, freeBytes: (1 - usedShare) * DISK_BYTES });
+  return spyOn(diskUsage, "fileSystemSpaceOf").mockReturnValue({
+    sizeBytes: DISK_BYTES,
+    freeBytes: (1 - usedShare) * DISK_BYTES,
+  });
 }
 
 test("a mass deletion on a disk that is 85 % full can be undone whole, and leaves the earlier trash alone", async () => {
@@ -68,6 +71,23 @@ test("writes push out as much as they add, down to a small trash", async () => {
   expect(await purgedOf(paths)).toEqual(paths.slice(0, 8));
 });
 
+test("the replicas of a write together push out only as much as one of them", async () => {
+  using _ = sharedDisk(0.85);
+  const { write, trash, purgedOf } = await start({ n: 3, w: 2, r: 2, nodes: 3 });
+  const paths = namesIn("b", 12);
+  await trash(paths);
+  await write(namesIn("new", 2));
+  expect(await purgedOf(paths)).toEqual(paths.slice(0, 2));
+});
+
+test("the purges of other DataNodes use up writes, and a DataNode's own do so only once", () => {
+  const credit = new WriteCredit();
+  credit.add(1, 10);
+  credit.spend(3, 0);
+  credit.noteRemoved(3 + 2);
+  expect(credit.sizeBytes).toBe(5);
+});
+
 test("small files push old data out, too", async () => {
   using _ = sharedDisk(0.85);
   const { client, until, trash, purgedOf } = await start();
@@ -83,7 +103,7 @@ test("renamed files do not count as the small trash", async () => {
   const { client, until, write, trash, purgedOf } = await start();
   await trash(["/b/deleted"]);
   await write(namesIn("b", 8));
-  for (const path of namesIn("b", 8)) await until(client.rename(path, `${path}.new`));
+  for (const path of namesIn("b", 8)) await until(client.copy(path, `${path}.new`).then(() => client.remove(path)));
   await write(namesIn("new", 3));
   expect(await purgedOf(["/b/deleted"])).toEqual([]);
 });

@@ -230,7 +230,9 @@ export class SuperNodeCommand extends ServerCommand {
       quorum,
       weightsBySize,
       expect,
-      retention: isFounding ? withKeepFreeDefault(this.serverDefaults ? retentionOfNewServer(retention, (text) => output.notice(text)) : retention) : retention,
+      retention: isFounding
+        ? withKeepFreeDefault(this.serverDefaults ? retentionOfNewServer(retention, (text) => output.notice(text)) : retention)
+        : retention,
       replaceAfterMs,
       adaptive,
       recoverFrom,

@@ -41,7 +41,9 @@ export function withRetention(policy: Policy, asked: Retention): Policy {
     keepForMs === (policy.keepForMs ?? 0) &&
     graceMs === tombstoneGraceMs(policy) &&
     ageMs === orphanAgeMs(policy);
-  return same ? policy : { ...policy, keepVersions, keepForMs, tombstoneGraceMs: graceMs, orphanAgeMs: ageMs, autoPurge, keepFreePercent };
+  return same
+    ? policy
+    : { ...policy, keepVersions, keepForMs, tombstoneGraceMs: graceMs, orphanAgeMs: ageMs, autoPurge, keepFreePercent };
 }
 
 /**
