@@ -5,7 +5,7 @@ import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention/retention.ts";
 import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
 import type { NodeStatus } from "../wire/messages.ts";
-import { moreRoom } from "./disk-advice.ts";
+import { moreRoom, serverCommandOf } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { BucketTrash, Observations } from "./observations.ts";
 import { storageFindings } from "./storage.ts";
@@ -69,7 +69,7 @@ function offerFinding(observations: Observations): readonly DoctorFinding[] {
   const usedBytes = status?.nodes.reduce((sum, node) => sum + node.usedBytes, 0) ?? 0;
   if (purgeableBytes <= usedBytes * WORTHWHILE_SHARE || !mayNeedAutoPurge(observations)) return [];
   const what = `deleted files and old versions take about ${formatSize(purgeableBytes)}, and are not purged when a disk runs low`;
-  const command = map.launch?.listed ? "server LIST" : map.launch?.supervisedNodes ? "server DIR" : "supernode --data DIR";
+  const command = serverCommandOf(map);
   const fix = [`qdfs ${command} --auto-purge on   # add the flag to your usual command; the oldest then make room for new data`];
   return [finding("auto-purge-off", "note", what, { fix })];
 }

@@ -5,6 +5,7 @@ import { ignoreFailure } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { outcomeOf } from "../../../core/doctor/exposure.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { nodesNeedingKeepFree } from "../../../core/doctor/keep-free.ts";
 import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
@@ -52,7 +53,10 @@ export async function examineSettings(
   const byName = new Map(buckets?.map((bucket) => [bucket.name, bucket]));
   return {
     publicWrites: await publicWrites(client, runtime, lister),
-    purgeableBytes: mayNeedAutoPurge(observations) ? await purgeableBytes(client, runtime) : undefined,
+    purgeableBytes:
+      mayNeedAutoPurge(observations) || nodesNeedingKeepFree(observations).length > 0
+        ? await purgeableBytes(client, runtime)
+        : undefined,
     publicAcls: await publicAcls(client, runtime, lister),
     endedAllows: await endedAllows(client, runtime, readPolicies),
     lapsedPolicies: await lapsedPolicies(client, runtime, readPolicies),
