@@ -153,8 +153,13 @@ export class AutoPurge {
     const accepted = isInternalName(path) ? undefined : readableHead(head);
     if (accepted === undefined) return;
     const sinceMs = this.#parts.runtime.clock.wallMs() - NEW_VERSION_MS;
-    for (const version of versionsOf(accepted).slice(0, 1 + combined.length))
+    for (const [at, version] of versionsOf(accepted).entries()) {
+      if (at > combined.length) return;
+      // A restore stores old content again. It must not push out the files that are to be restored next.
+      const isRestored = accepted.history.slice(at).some(({ checksum }) => checksum === version.checksum);
+      if (isRestored || version.tombstone) continue;
       if (isInline(version) && version.writtenAtMs > sinceMs) this.noteClientWrite(version.sizeBytes + historyBytes(version));
+    }
   }
 
   #wake(): void {

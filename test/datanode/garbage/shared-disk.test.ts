@@ -57,7 +57,7 @@ test("a mass deletion on a disk that is 85 % full can be undone whole, and leave
   await remove(paths);
   expect(await purgedOf([...earlier, ...paths])).toEqual([]);
   for (const path of paths) await until(client.restore(path, 1));
-  for (const path of paths) expect(await until(client.stat(path))).toMatchObject({ sizeBytes: FILE_BYTES });
+  for (const path of paths) expect(await until(client.stat(path))).toMatchObject({ version: { sizeBytes: FILE_BYTES } });
 });
 
 test("writes push out as much as they add, down to a small trash", async () => {
@@ -96,6 +96,18 @@ test("small files push old data out, too", async () => {
   const content = new Uint8Array(client.map.policy.inlineLimitBytes);
   for (const path of namesIn("new", FILE_BYTES / content.length)) await until(client.put(path, content));
   expect((await purgedOf(paths))[0]).toBe(paths[0]);
+});
+
+test("restoring small files does not push out the rest of a deletion", async () => {
+  using _ = sharedDisk(0.85);
+  const { client, until, trash, remove, purgedOf } = await start();
+  const content = new Uint8Array(client.map.policy.inlineLimitBytes);
+  const small = namesIn("b/small", FILE_BYTES / content.length);
+  for (const path of small) await until(client.put(path, content));
+  await trash(namesIn("b", 12));
+  await remove(small);
+  for (const path of small) await until(client.restore(path, 1));
+  expect(await purgedOf(namesIn("b", 12))).toEqual([]);
 });
 
 test("renamed files do not count as the small trash", async () => {

@@ -77,6 +77,7 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/garbage/auto-purge.ts", "test/datanode/garbage/shared-disk.test.ts", [
     ["more gives way than clients have written", "!this.#credit.spend(sizeBytes, replacedAtMs)", "false", "as much as"],
+    ["a restore pushes out the rest of a deletion", "isRestored ||", "", "restoring small"],
     ["a small trash gives way before the disk is low", "leftBytes < keptBytes", "false", "renamed files"],
   ]),
   ...disabledGuards("src/datanode/garbage/write-credit.ts", "test/datanode/garbage/shared-disk.test.ts", [
