@@ -259,7 +259,7 @@ export function positionOf({ atMs, path }: Pick<Replaced, "atMs" | "path">): str
   return `${Math.min(Math.max(0, atMs), 10 ** TIME_DIGITS - 1)}`.padStart(TIME_DIGITS, "0") + path;
 }
 
-/** The size of the old versions in a file's hint. Release 0.8.0 records none for versions with chunks, so each counts as 1 MiB. */
+/** The size of the old versions in a file's hint. Release 0.8.0 records none for chunked ones, so each counts as 1 MiB. */
 function oldBytesIn(text: string | undefined): number {
   const [[inlineBytes = 0] = [], chunked = [], , [chunkedBytes] = []] = (text ?? "").split(" ").map(numbersIn);
   return inlineBytes + (chunkedBytes ?? chunked.length * MIB);
