@@ -251,7 +251,7 @@ function candidateOf(targets: readonly Target[], sample: string | undefined): Ca
 }
 
 export function isStored({ store }: ScanParts, { sample }: Pick<Candidate, "sample">): boolean {
-  return sample === undefined || store.rowsOfChunk(sample).length > 0 || store.shardBytes(sample) !== undefined;
+  return sample === undefined || store.rowsOfChunk(sample, 1).length > 0 || store.shardBytes(sample) !== undefined;
 }
 
 /** A shard is deleted only if all replicas of its chunk agree (P42). So none is asked while one is away. */
