@@ -323,8 +323,11 @@ export interface NodeStore {
   /** At most `limit` hints, in the order of the UTF-8 bytes of their keys. An empty result means the end. */
   hintsAfter(after: string, limit: number): readonly Hint[];
   cursor(diskId: string): number;
-  /** The rows of a chunk, one for each owner, or the first `limit` of them. None: the chunk is not here. */
-  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[];
+  /**
+   * The rows of a chunk, one for each owner, or the first `limit` of them. None: the chunk is not here. With `from`, the rows are
+   * sorted by owner, and begin at that name. A chunk may have thousands of rows (datanode/chunks/chunk-owners.ts).
+   */
+  rowsOfChunk(chunk: ChunkId, limit?: number, from?: Path): readonly ChunkRow[];
   /** Whether another owner has a row for the same bytes under almost the same ID, which may be a damaged row of this chunk. */
   mayHideOwner?(row: ChunkRow): boolean;
   /** The stripe of a chunk. Undefined also if it is damaged. This and the next three also show a commit that is being flushed. */

@@ -530,8 +530,10 @@ export interface OpenedChunk {
   readonly blob: Blob | SealedBlob;
   /** Await this before these bytes of a plain `blob` are sent. See ChunkFiles.prefetch. */
   prefetch?(start: number, length: number): Promise<string | undefined> | undefined;
-  /** The registers that own it. */
+  /** Some of the registers that own it. */
   readonly owners: readonly Path[];
+  /** Searches all its owners. This is fast if a wanted one is at or below one of the `likely` paths. */
+  readonly findOwner?: (isWanted: (owner: Path) => boolean, likely: readonly Path[]) => Path | undefined;
   readonly checksum: string;
   readonly sizeBytes: number;
   /** Only if this node has no copy. Then `blob` reads the chunk from the shards. */

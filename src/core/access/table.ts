@@ -20,7 +20,7 @@ import {
 import { shellCommand } from "../base/shell.ts";
 import { USERS_ACCOUNT } from "../cluster/accounts.ts";
 import { authorFor } from "../cluster/user-authors.ts";
-import type { Caller, Clock, Grant } from "../ports.ts";
+import type { Caller, Clock, Grant, OpenedChunk } from "../ports.ts";
 import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
 import { fitsTicket, isShardName } from "../wire/stripe.ts";
 
@@ -147,9 +147,15 @@ export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Ca
 }
 
 /** @throws QdfsError ACCESS_DENIED: the caller may not do this, or not with a chunk of these owners */
-export function checkChunk(what: keyof typeof CHUNKS, owners: readonly Path[], { grant, note }: Caller): void {
+export function checkChunk(
+  what: keyof typeof CHUNKS,
+  owners: readonly Path[],
+  { grant, note }: Caller,
+  findOwner?: OpenedChunk["findOwner"],
+): void {
   if (grant === undefined) return;
-  const owner = owners.find((one) => covers(grant, one));
+  const isCovered = (one: Path): boolean => covers(grant, one);
+  const owner = owners.find(isCovered) ?? findOwner?.(isCovered, grant.prefixes);
   const strange = owner === undefined ? `${grant.name} has no access to the file of this chunk` : undefined;
   const why = validateRole(`${what} a chunk`, CHUNKS[what], grant) ?? strange;
   const outcome = why === undefined ? "done" : "ACCESS_DENIED";

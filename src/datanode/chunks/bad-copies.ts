@@ -14,6 +14,7 @@ import type { Runtime } from "../../core/ports.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
+import { findRow } from "./chunk-owners.ts";
 import type { FileChecks, FileFault } from "./file-checks.ts";
 
 export interface BadCopiesParts {
@@ -51,7 +52,7 @@ export class BadCopies {
   resume(): void {
     const { files, store } = this.#parts;
     for (const chunk of files.quarantined()) {
-      const [row] = this.has(chunk) ? [] : store.rowsOfChunk(chunk);
+      const [row] = this.has(chunk) ? [] : store.rowsOfChunk(chunk, 1);
       const lacksCopy = row !== undefined && files.blob(chunk) === undefined && store.stripeOf(chunk)?.hasCopy !== false;
       if (lacksCopy) this.add(row, "it was found damaged before the last start");
     }
@@ -106,13 +107,13 @@ export class BadCopies {
   neededRow(chunk: ChunkId): ChunkRow | undefined {
     const { isDoomed, maps } = this.#parts;
     if (!this.has(chunk) || maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) return undefined;
-    return this.#allRows(chunk).find((row) => !isDoomed(row));
+    return this.#findRow(chunk, (row) => !isDoomed(row));
   }
 
   /** Ends the repair of a copy that no file needs any more. If the chunk still has index rows, it stays marked as bad. */
   giveUp(chunk: ChunkId): void {
     const lacking = this.#rowsLacking(chunk);
-    if (this.#parts.store.rowsOfChunk(chunk).length === 0) this.#forget(chunk);
+    if (this.#parts.store.rowsOfChunk(chunk, 1).length === 0) this.#forget(chunk);
     this.#setGivenUp(chunk, this.has(chunk));
     this.#parts.checks.note(chunk);
     for (const row of lacking) this.#parts.copyFaults.repaired(faultOf(row));
@@ -126,7 +127,7 @@ export class BadCopies {
 
   /** Whether bytes with this checksum may replace the bad copy. */
   canReplace(chunk: ChunkId, checksum: string): boolean {
-    return this.#allRows(chunk).some((row) => row.checksum === checksum);
+    return this.#findRow(chunk, (row) => row.checksum === checksum) !== undefined;
   }
 
   /** The index rows of the other files that lack this chunk, and expect the same checksum. */
@@ -157,9 +158,9 @@ export class BadCopies {
     return this.#lacking.get(chunk) ?? [];
   }
 
-  /** The rows of the owners that lack the chunk, plus the rows in the index. */
-  #allRows(chunk: ChunkId): readonly ChunkRow[] {
-    return [...this.#rowsLacking(chunk), ...this.#parts.store.rowsOfChunk(chunk)];
+  /** Searches the rows of the owners that lack the chunk, and then the rows in the index. */
+  #findRow(chunk: ChunkId, isWanted: (row: ChunkRow) => boolean): ChunkRow | undefined {
+    return this.#rowsLacking(chunk).find(isWanted) ?? findRow(this.#parts.store, chunk, isWanted);
   }
 }
 

@@ -84,7 +84,7 @@ export class BlockReads {
     const opened = await this.#stores.openChunk(name);
     if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${JSON.stringify(name.slice(0, 80))} here`);
     if (isShardName(name)) checkShard("read", caller);
-    else checkChunk("read", opened.owners, caller);
+    else checkChunk("read", opened.owners, caller, opened.findOwner);
     if (opened.checksum !== checksum) throw new QdfsError("CORRUPT", `the copy of ${name} here has another checksum`);
     if (start + sizeBytes > opened.sizeBytes) throw new QdfsError("BAD_REQUEST", `${name} has only ${opened.sizeBytes} bytes`);
     return opened;

@@ -28,6 +28,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
 import type { ChunkBuffers } from "./chunk-buffers.ts";
+import { findOwner, findRow, rowOfOwner } from "./chunk-owners.ts";
 import { FileChecks } from "./file-checks.ts";
 import { scanBytesOf, scanFile } from "./scan-file.ts";
 import type { Holders } from "./shard-holders.ts";
@@ -110,10 +111,10 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   async putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string): Promise<Receipt> {
     const wanted = { chunk, owner };
     await this.expect(wanted);
-    const held = this.held(chunk);
-    if (held.length > 0) {
+    if (this.held(chunk).length > 0) {
+      const isSame = this.rowOf(wanted)?.checksum === checksum;
       for await (const _ of body); // let the sender finish
-      if (!held.some((row) => row.owner === owner && row.checksum === checksum)) throw otherBytes(chunk);
+      if (!isSame) throw otherBytes(chunk);
       await this.stays(wanted);
       const row = this.rowOf(wanted);
       if (row === undefined) throw new QdfsError("CHUNKS_MISSING", `chunk ${chunk} was deleted as garbage in the meantime`);
@@ -143,7 +144,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   #write(chunk: ChunkId, body: ChunkBody, checksum: string): Promise<number> {
     const { files, onFatal, store } = this.#parts;
-    const indexed = store.rowsOfChunk(chunk).length > 0;
+    const indexed = store.rowsOfChunk(chunk, 1).length > 0;
     return files.write(chunk, body, checksum, CHUNK_BYTES_MAX, indexed).catch((error) => {
       if (codeOf(error) === "DATA_DIR_UNUSABLE") onFatal(error); // treated like a failed commit
       throw error;
@@ -167,12 +168,16 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   async openChunk(chunk: ChunkId): Promise<OpenedChunk | undefined> {
     if (this.#checks.isUnreadable(chunk)) await this.recheck(chunk);
     this.#checks.requireNoReadError(chunk);
-    const rows = this.held(chunk);
-    const [row] = rows;
+    const [row] = this.held(chunk);
     if (row === undefined) return undefined;
     this.transfers += 1;
-    const { files, holders, stripeRecords } = this.#parts;
-    const opened = { owners: rows.map(({ owner }) => owner), checksum: row.checksum, sizeBytes: row.sizeBytes };
+    const { files, holders, store, stripeRecords } = this.#parts;
+    const opened: Omit<OpenedChunk, "blob"> = {
+      owners: [row.owner],
+      findOwner: (isWanted, likely) => findOwner(store, chunk, isWanted, likely),
+      checksum: row.checksum,
+      sizeBytes: row.sizeBytes,
+    };
     const recorded = stripeRecords.of(chunk);
     if (recorded?.hasCopy === false) {
       const { stripe } = recorded;
@@ -251,7 +256,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   #rowToRecheck(chunk: ChunkId): ChunkRow | undefined {
     if (this.#arriving.has(chunk) || this.#leaving.has(chunk) || !this.hasCopy(chunk)) return undefined;
     const row = this.bad.neededRow(chunk);
-    return this.#parts.store.rowsOfChunk(chunk).some(({ checksum }) => checksum === row?.checksum) ? row : undefined;
+    return row && findRow(this.#parts.store, chunk, ({ checksum }) => checksum === row.checksum) ? row : undefined;
   }
 
   /** The checksum of the file. Undefined if it is missing or cannot be read. */
@@ -302,21 +307,21 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     await this.#arrive(chunk, async () => {
       await this.#write(chunk, once(bytes), checksum);
       await replica.write({ droppedStripes: [chunk] });
-      if (store.rowsOfChunk(chunk).length === 0) await files.remove(chunk); // it was collected meanwhile
+      if (store.rowsOfChunk(chunk, 1).length === 0) await files.remove(chunk); // it was collected meanwhile
       return this.#receipt(row);
     });
   }
 
   // ------------------------------------------------------------------------------------------------------------ rows
 
-  /** The index rows of a chunk whose copy is here and not known to be damaged. Empty otherwise. */
+  /** The first index row of a chunk whose copy is here and not known to be damaged. Empty otherwise. */
   held(chunk: ChunkId): readonly ChunkRow[] {
-    return this.bad.has(chunk) ? [] : this.#parts.store.rowsOfChunk(chunk);
+    return this.bad.has(chunk) ? [] : this.#parts.store.rowsOfChunk(chunk, 1);
   }
 
   /** The index row of this chunk and owning file, if the copy is here and not known to be damaged. */
-  rowOf({ chunk, owner }: OwnedChunk): ChunkRow | undefined {
-    return this.held(chunk).find((row) => row.owner === owner);
+  rowOf(wanted: OwnedChunk): ChunkRow | undefined {
+    return this.bad.has(wanted.chunk) ? undefined : rowOfOwner(this.#parts.store, wanted);
   }
 
   /**
@@ -361,11 +366,12 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    * the new row waits for its commit (P21).
    */
   #shared({ chunk, owner, checksum }: OwnedChunk & Partial<ChunkAt>, from?: Path): ChunkRow[] {
-    const { stripeRecords } = this.#parts;
+    const { store, stripeRecords } = this.#parts;
+    if (this.held(chunk).length === 0) return [];
     if (stripeRecords.isJoining(chunk) && stripeRecords.of(chunk) !== undefined) return []; // the row would keep the stripe
     const isRight = (row: ChunkRow): boolean => checksum === undefined || row.checksum === checksum;
-    const other = this.held(chunk).find((row) => isRight(row) && (from === undefined || row.owner === from));
-    return other === undefined || this.isDoomed({ chunk, owner }) ? [] : [{ ...other, owner }];
+    const other = from === undefined ? findRow(store, chunk, isRight) : rowOfOwner(store, { chunk, owner: from });
+    return other === undefined || !isRight(other) || this.isDoomed({ chunk, owner }) ? [] : [{ ...other, owner }];
   }
 
   // --------------------------------------------------------------------------------------------------------- garbage
@@ -385,8 +391,9 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   #recountDoomed(changed: Iterable<OwnedChunk>): void {
     for (const { chunk } of changed) {
-      const rows = this.#parts.store.rowsOfChunk(chunk);
-      if (rows[0] !== undefined && rows.every((row) => this.isDoomed(row))) this.#doomedSizes.set(chunk, rows[0].sizeBytes);
+      const [first] = this.#parts.store.rowsOfChunk(chunk, 1);
+      if (first && !findRow(this.#parts.store, chunk, (row) => !this.isDoomed(row)))
+        this.#doomedSizes.set(chunk, first.sizeBytes);
       else this.#doomedSizes.delete(chunk);
     }
   }
@@ -455,7 +462,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   async #removeFiles(chunks: Iterable<ChunkId>): Promise<void> {
     const { files, runtime, store } = this.#parts;
     for (const chunk of chunks) {
-      const isOwned = store.rowsOfChunk(chunk).length > 0;
+      const isOwned = store.rowsOfChunk(chunk, 1).length > 0;
       if ((isOwned && this.hasCopy(chunk)) || this.#arriving.has(chunk)) continue; // it is needed, or is being put again
       if (isDamaged(store, "chunks")) return; // the index may hide an owner (P66)
       if (!isOwned) this.bad.giveUp(chunk);

@@ -2,6 +2,7 @@
  * Finds the files whose chunks are missing because a backup copied `chunks/` and the database at different times.
  * No file is changed, since the restore may only be unfinished: a chunk that is copied in later is used again.
  */
+
 import type { Path } from "../../core/base/ids.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
@@ -10,6 +11,7 @@ import { readableHead } from "../../core/wire/codec.ts";
 import { chunksOf } from "../../core/wire/extents.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import { chunkPages } from "../replica/store-pages.ts";
+import { rowOfOwner } from "./chunk-owners.ts";
 import type { ChunkStore, ChunkStoreParts } from "./chunk-store.ts";
 
 /** Logs each such file, and raises an alarm for its chunks. This DataNode must be the only one, so that it has all heads. */
@@ -33,7 +35,7 @@ export async function reportMissingContent(parts: ChunkStoreParts & { readonly c
     if (!isUpload(owner) && hasManyChunks(head)) {
       checked.add(owner);
       for (const { chunk } of versionsOf(head).values().flatMap(chunksOf))
-        await slice.run(() => report(store.rowsOfChunk(chunk).find((one) => one.owner === owner)));
+        await slice.run(() => report(rowOfOwner(store, { chunk, owner })));
     } else if (ownedIn(owner, head)(row.chunk)) await report(row);
   };
   for await (const rows of chunkPages(parts)) {

@@ -44,7 +44,7 @@ import { BucketSettings } from "./bucket-settings.ts";
 import { ChunkConfirmer } from "./chunk-confirmer.ts";
 import type { WaitingChange } from "./combined-changes.ts";
 import { ContentSource } from "./content-source.ts";
-import type { DroppedVersions } from "./decider.ts";
+import type { DroppedVersions, HeadCondition } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { giveUp } from "./give-up.ts";
@@ -118,7 +118,7 @@ export class Coordinator {
    * @throws QdfsError QUORUM_UNAVAILABLE, CONFLICT, DEADLINE, CHUNKS_MISSING, STALE_STAMP, STORAGE_FULL, OVERLOADED …: this
    * attempt has changed nothing, and never will. OUTCOME_UNKNOWN if that is not certain.
    */
-  async mutate(asked: Mutate, trace?: string): Promise<Mutated> {
+  async mutate(asked: Mutate, trace?: string, condition?: HeadCondition): Promise<Mutated> {
     const mutate = asked.copy ? await this.#copying(asked, asked.copy) : asked;
     const { clusterTime, maps, runtime } = this.#parts;
     const configuration = maps.configurationOf(mutate.path);
@@ -134,7 +134,7 @@ export class Coordinator {
     }
     attempt.available();
     return await new Promise((answer, reject) => {
-      const change = new FileChange(this.#parts, mutate, attempt, answer);
+      const change = new FileChange(this.#parts, mutate, attempt, answer, condition);
       this.#queues.run(mutate.path, (promised) => change.run(promised), change).catch(reject);
     });
   }
@@ -228,6 +228,27 @@ export class Coordinator {
     const discard = { version, random: operation.random };
     const precondition = isCurrent(expected);
     return (await this.mutate({ ...this.#ownOperation(path, budgetMs), discard, precondition })).outcome.refusal === "";
+  }
+
+  /**
+   * Permanently deletes a version that is not current, if `isDue` holds for the newest head. Unlike `discard`, it succeeds while
+   * the file is being written.
+   * @throws QdfsError WRONG_STATE for a refusal that the result cannot express, and as mutate
+   */
+  async discardOld(
+    path: Path,
+    old: Version,
+    budgetMs: number,
+    isDue: HeadCondition,
+  ): Promise<"discarded" | "gone" | "locked" | "not-due"> {
+    const mutate = { ...this.#ownOperation(path, budgetMs), discard: { version: old.version, random: old.operation.random } };
+    const { outcome } = await this.mutate(mutate, undefined, (newest) => newest.current.version > old.version && isDue(newest));
+    if (outcome.refusal === "") return "discarded";
+    if (outcome.refusal === "NOT_FOUND") return "gone";
+    if (outcome.refusal === "NOT_ALLOWED") return "locked";
+    if (outcome.refusal === "VERSION_DIFFERS") return "not-due";
+    const why = outcome.refusal === "BAD_USAGE" ? "the file's history has too many gaps" : outcome.refusal;
+    throw new QdfsError("WRONG_STATE", `version ${old.version} of ${path} cannot be deleted: ${why}`);
   }
 
   #ownOperation(path: Path, budgetMs: number): Mutate {

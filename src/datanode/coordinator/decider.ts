@@ -32,6 +32,11 @@ export interface DeciderParts {
   readonly archive: Archive;
 }
 
+/** A precondition of a DataNode's own change. If the newest head does not meet it, the refusal is VERSION_DIFFERS. */
+export type HeadCondition = (newest: Head) => boolean;
+
+const NEVER_MET = { absent: false, version: Number.POSITIVE_INFINITY, random: "" };
+
 /** The versions that a change deletes permanently, by a discard, an overwrite in a bucket without a trash, or an upload's end. */
 export interface DroppedVersions {
   readonly versions: readonly Version[];
@@ -49,6 +54,7 @@ const ALWAYS = [{ fromMs: Number.NEGATIVE_INFINITY }];
 export class Decider {
   readonly #parts: DeciderParts;
   readonly #mutate: Mutate;
+  readonly #condition: HeadCondition | undefined;
   /** Whether the changed register holds an archived version, and not a file. */
   readonly #isArchive: boolean;
   /** The time of the new version. A version that is being archived keeps its original time. */
@@ -58,7 +64,8 @@ export class Decider {
   /** The versions that the latest decision deletes permanently, if any. */
   dropped: DroppedVersions | undefined;
 
-  constructor(parts: DeciderParts, mutate: Mutate) {
+  constructor(parts: DeciderParts, mutate: Mutate, condition?: HeadCondition) {
+    this.#condition = condition;
     this.#parts = parts;
     this.#mutate = mutate;
     this.#isArchive = isArchivedName(mutate.path);
@@ -154,7 +161,8 @@ export class Decider {
       passedMs: clusterTime.lockTimeMs,
       receivedAtMs: this.#receivedAtMs,
     };
-    const decision = decide(base, this.#mutate, terms, besides);
+    const mutate = this.#condition?.(base) === false ? { ...this.#mutate, precondition: NEVER_MET } : this.#mutate;
+    const decision = decide(base, mutate, terms, besides);
     this.dropped = undefined;
     if (decision.kind === "changed" && decision.head.history.length <= base.history.length)
       this.dropped = droppedBy(base, decision.head, "expired");

@@ -26,7 +26,7 @@ import type { Attempt } from "./attempt.ts";
 import type { ChunkConfirmer } from "./chunk-confirmer.ts";
 import { type Change, CombinedChanges, type NewVersion, type WaitingChange } from "./combined-changes.ts";
 import type { ContentSource } from "./content-source.ts";
-import { Decider, type DeciderParts, type DroppedVersions } from "./decider.ts";
+import { Decider, type DeciderParts, type DroppedVersions, type HeadCondition } from "./decider.ts";
 import type { FileQueues } from "./file-queue.ts";
 import { encodeValue, type Promises, type Rounds, type Try } from "./rounds.ts";
 
@@ -59,12 +59,18 @@ export class FileChange implements WaitingChange {
   /** When phase 1 of the current try ended. Undefined if the try has skipped it. */
   #preparedMs: number | undefined;
 
-  constructor(parts: FileChangeParts, mutate: Mutate, attempt: Attempt, answer: (mutated: Mutated) => void) {
+  constructor(
+    parts: FileChangeParts,
+    mutate: Mutate,
+    attempt: Attempt,
+    answer: (mutated: Mutated) => void,
+    condition?: HeadCondition,
+  ) {
     this.#parts = parts;
     this.#mutate = mutate;
     this.attempt = attempt;
     this.#answer = mutate.nameNodes ? (mutated) => answer({ ...mutated, nodes: [...this.#holders] }) : answer;
-    this.#decider = new Decider(parts, mutate);
+    this.#decider = new Decider(parts, mutate, condition);
   }
 
   /**

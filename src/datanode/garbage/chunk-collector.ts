@@ -48,13 +48,14 @@ import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { shardBytesOf } from "../../core/wire/stripe.ts";
 import { BATCH } from "../../core/workers/batches.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { rowOfOwner } from "../chunks/chunk-owners.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import { requireUndamaged } from "../health/database-damage.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import { type Collector, OrphanWatch, type OrphanWatchParts } from "./orphan-watch.ts";
-import { groupByOwner, HEAD_READS_AT_ONCE, type OwnedRows, rowsOfUploads, uploadOf } from "./owned-rows.ts";
+import { groupByOwner, HEAD_READS_AT_ONCE, type OwnedRows, ownersOfFile, rowsOfUploads, uploadOf } from "./owned-rows.ts";
 import { RecentPuts } from "./recent-puts.ts";
 import { type SuspectRows, SuspectScan } from "./suspect-scan.ts";
 import type { UnfinishedPuts } from "./unfinished-puts.ts";
@@ -124,7 +125,11 @@ export class ChunkCollector implements Collector {
   }
 
   /** Scans the whole index for rows of wanted owners that may be garbage. `beforeRead` can delay the read of each head. */
-  scan(isWanted: (owner: Path) => boolean, beforeRead?: () => Promise<void>): AsyncGenerator<readonly SuspectRows[], undefined> {
+  scan(
+    isWanted: (owner: Path) => boolean,
+    beforeRead?: () => Promise<void>,
+    cursor = { after: "" },
+  ): AsyncGenerator<readonly SuspectRows[], undefined> {
     return new SuspectScan(this.#parts, {
       isWanted: (row) => isWanted(row.owner) && this.#isOurs(row),
       isDoomed: (row) => this.#parts.chunks.isDoomed(row),
@@ -134,7 +139,7 @@ export class ChunkCollector implements Collector {
         this.worker.advance();
         return await this.#readHead(owner, use);
       },
-    }).pages();
+    }).pages(cursor);
   }
 
   /** The result of `scan`, grouped by owner. It includes all rows of unfinished uploads, and of owners that cannot be read. */
@@ -142,11 +147,16 @@ export class ChunkCollector implements Collector {
     return groupByOwner(rowsIn(this.scan(isWanted)));
   }
 
-  /** The rows here of these uploads that belong to one owner, or to all wanted ones, grouped by owner. */
-  rowsOf(uploads: readonly string[], wanted: Path | ((owner: Path) => boolean)): AsyncGenerator<OwnedRows, undefined> {
-    const isOne = typeof wanted === "string";
-    const isWanted = (row: ChunkRow): boolean => (isOne ? row.owner === wanted : wanted(row.owner)) && this.#isOurs(row);
-    return groupByOwner(rowsOfUploads(this.#parts, this.worker.slice, uploads, isWanted, isOne ? wanted : undefined));
+  /** The rows here of these uploads that belong to one owner. */
+  rowsOf(uploads: readonly string[], owner: Path): AsyncGenerator<OwnedRows, undefined> {
+    const isWanted = (row: ChunkRow): boolean => row.owner === owner && this.#isOurs(row);
+    return groupByOwner(rowsOfUploads(this.#parts, this.worker.slice, uploads, isWanted, [owner]));
+  }
+
+  /** The rows here of these uploads that belong to any register of a file, grouped by owner. */
+  rowsOfFile(uploads: readonly string[], path: Path): AsyncGenerator<OwnedRows, undefined> {
+    const isWanted = (row: ChunkRow): boolean => fileOf(row.owner) === path && this.#isOurs(row);
+    return groupByOwner(rowsOfUploads(this.#parts, this.worker.slice, uploads, isWanted, ownersOfFile(path)));
   }
 
   /** Whether this node is a replica of the chunk. Data of other nodes is dropped elsewhere (unowned-data-sweep.ts). */
@@ -260,7 +270,7 @@ export class ChunkCollector implements Collector {
     const marked: (readonly ChunkRow[])[] = [];
     try {
       for await (const some of inSlices(runtime.timers, suspected, ROWS_PER_COMMIT)) {
-        const rows = some.filter(({ chunk }) => store.rowsOfChunk(chunk).some((row) => row.owner === owner));
+        const rows = some.filter((row) => rowOfOwner(store, row) !== undefined);
         if (rows.length === 0) continue;
         marked.push(rows);
         await chunks.doom(rows);

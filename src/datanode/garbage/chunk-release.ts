@@ -158,7 +158,7 @@ export class ChunkRelease {
   async #collect(release: Scheduled): Promise<void> {
     const { path, uploads } = release;
     try {
-      for await (const group of this.#collector.rowsOf(uploads, (owner) => fileOf(owner) === path)) {
+      for await (const group of this.#collector.rowsOfFile(uploads, path)) {
         const rows = await this.#collector.unnamedRows(group);
         if (rows.some((row) => this.#collector.needsSearch(row))) this.#suspect(group.owner, uploads);
         else await this.#collector.collect({ ...group, rows });

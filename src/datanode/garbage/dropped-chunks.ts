@@ -16,6 +16,7 @@ import { partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { findRow } from "../chunks/chunk-owners.ts";
 import { bytesIn, type Group, groupsOf } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import { FILES_AT_ONCE, ownerBytesOf } from "./file-window.ts";
@@ -110,9 +111,7 @@ export class DroppedChunks {
   /** A row frees nothing while another file has one for the same chunk. */
   #freedBy(rows: readonly ChunkRow[]): number {
     const { store } = this.#parts;
-    return bytesIn(
-      rows.filter((row) => store.rowsOfChunk(row.chunk).every(({ owner }) => owner === row.owner || isUpload(owner))),
-    );
+    return bytesIn(rows.filter((row) => !findRow(store, row.chunk, ({ owner }) => owner !== row.owner && !isUpload(owner))));
   }
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */

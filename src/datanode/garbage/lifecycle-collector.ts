@@ -7,7 +7,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
-import { messageOf } from "../../core/base/errors.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { fileOf, isMultipart } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -25,7 +25,7 @@ import { isCovered, keptUntilMs, ownKeepMs } from "../../core/cluster/retention/
 import { keptSinceMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
+import { archivedAt, archivedCount, isArchived, newestArchived } from "../../core/register/archived.ts";
 import { mustStay } from "../../core/register/history.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
@@ -196,7 +196,8 @@ export class LifecycleCollector {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
     this.#revisitAt(upload, dueAtMs(abortAfterMs, current.writtenAtMs), current.writtenAtMs);
     if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.clusterTime.passedMs(current.writtenAtMs))) return;
-    if (await this.#mayChange(upload, settings)) await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
+    if (await this.#mayChange(upload, settings))
+      this.#revisitUnless(upload, await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current));
   }
 
   async #applyRule(path: Path, key: string, head: Head, rule: LifecycleRule, settings: Settings): Promise<void> {
@@ -209,8 +210,9 @@ export class LifecycleCollector {
       if (expireFromMs !== undefined) this.#revisitAt(path, expireFromMs, 0);
     }
     if (step !== "keep" && !(await this.#mayChange(path, settings))) return;
-    if (step === "expire") await coordinator.remove(path, OPERATION_BUDGET_MS, current);
-    if (step === "discard-marker") await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
+    if (step === "expire") this.#revisitUnless(path, await coordinator.remove(path, OPERATION_BUDGET_MS, current));
+    if (step === "discard-marker")
+      this.#revisitUnless(path, await coordinator.discard(path, current, OPERATION_BUDGET_MS, current));
     if (discardAfterMs === undefined) return;
     await this.#discardOld(path, head, settings, {
       isDue: (next, index) => isOldVersionExpired(rule, next.writtenAtMs, index, clusterTime.passedMs(next.writtenAtMs)),
@@ -243,7 +245,8 @@ export class LifecycleCollector {
       applies,
     });
     if (!hasLeftTrash || !hasOneVersion(this.#head(path) ?? head) || !applies(current, current)) return;
-    if (await this.#mayChange(path, settings)) await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
+    if (await this.#mayChange(path, settings))
+      this.#revisitUnless(path, await coordinator.discard(path, current, OPERATION_BUDGET_MS, current));
   }
 
   /** Old versions were superseded in order. So the search ends at the first one that is too young. */
@@ -262,15 +265,27 @@ export class LifecycleCollector {
       if (next !== undefined && !isDue(next, index)) return this.#revisitAt(path, dueMs(next), next.writtenAtMs);
       if (version !== undefined && next !== undefined && applies(version, next) && !this.#waitsForLock(path, version)) {
         if (this.#waitsForKeep(path, settings, version, next)) return;
-        // Meanwhile, the settings may have changed, or newer versions were discarded and this one is current again.
-        const isUnchanged = await this.#mayChange(path, settings);
-        const current = this.#head(path)?.current;
-        if (!isUnchanged || !current || current.version <= version.version) return;
-        await coordinator.discard(path, version, OPERATION_BUDGET_MS, current);
+        if (!(await this.#mayChange(path, settings))) return;
+        // If newer versions are discarded meanwhile, this one may become current, and its period then begins again.
+        const hasStayedOld = (newest: Head): boolean => holds(newest, next) || holds(newest, head.current);
+        await this.#discard(path, version, hasStayedOld);
         this.#noteDiscard({ isAtLimit: index > 0 && index === count - DISCARDED_MAX });
       }
       version = next;
     }
+  }
+
+  /** A refused version is tried again in the next round, and does not keep the file's other versions. */
+  async #discard(path: Path, version: Version, isDue: (newest: Head) => boolean): Promise<void> {
+    const result = await this.#parts.coordinator.discardOld(path, version, OPERATION_BUDGET_MS, isDue).catch((error: unknown) => {
+      if (codeOf(error) !== "WRONG_STATE") throw error;
+      this.worker.recordFailure(messageOf(error));
+    });
+    this.#revisitUnless(path, result === "discarded" || result === "gone");
+  }
+
+  #revisitUnless(path: Path, isDone: boolean): void {
+    if (!isDone) this.#schedule.revisit(path, 0);
   }
 
   #waitsForLock(path: Path, version: Version): boolean {
@@ -309,6 +324,10 @@ function nextStep(
   // Without its delete marker, an older version would become current again.
   if (!hasOneVersion(head)) return "keep";
   return isDue || (rule.expireMarkers && key.startsWith(rule.prefix)) ? "discard-marker" : "keep";
+}
+
+function holds(head: Head, { version }: Version): boolean {
+  return isArchived(head, version) || [head.current, ...head.history].some((one) => one.version === version);
 }
 
 function hasOneVersion(head: Head): boolean {

@@ -1,6 +1,6 @@
 /**
  * The uploads whose chunks a store watches because their owner may not name them. Recent changes of the list are in memory, and
- * the rest is in the store's hints, so its length is limited only by the disk. A short list is never written.
+ * the rest is in the store's hints, so its length is limited only by the disk. A short list is written only by `save`.
  *
  * Times are monotonic, so what an earlier process has stored counts as a mere suspicion, and its waiting period begins anew.
  * That also makes the list harmless after a crash, a restored disk, or a time on a release that does not know it.
@@ -119,6 +119,14 @@ export class OrphanList {
     await this.#writing;
     if (this.#mayBeStored) this.#startWriting();
     await this.#writing;
+  }
+
+  /** Writes all changes, so that the next process knows the entries. Returns false if the disk has not taken them. */
+  async save(): Promise<boolean> {
+    await this.#writing;
+    this.#startWriting();
+    await this.#writing;
+    return this.refusedCount === 0 && this.#worker.runtime.clock.monotonicMs() >= this.#retryMs;
   }
 
   /** The wanted entries, by owner. Those that change meanwhile may be missing. */

@@ -5,6 +5,7 @@
  * everything else. Each round compares new suspects with their owner's head. A row that the head does not name is an orphan. It
  * is collected when it has been one for the policy's time, and no other chunk of its upload has arrived meanwhile.
  */
+
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { isUpload } from "../../core/base/register-name.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
@@ -17,12 +18,14 @@ import { forEachInBatches } from "../../core/workers/batches.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
+import { findRow } from "../chunks/chunk-owners.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { type Orphan, OrphanList, type OwnedUploads, RELEASED, SUSPECTED } from "./orphan-list.ts";
 import { type OwnedRows, uploadOf } from "./owned-rows.ts";
+import { decodeProgress, encodeProgress, SCAN_HINT, type ScanProgress } from "./scan-progress.ts";
 import { collectorShare, ROUND_INTERVAL_MS_MAX, roundIntervalMs } from "./scheduling.ts";
 import type { SuspectRows } from "./suspect-scan.ts";
 import type { SearchOutcomes, UnreleasedRows } from "./unreleased-rows.ts";
@@ -38,7 +41,7 @@ export const SCAN_SCHEDULE = { shortMs: 60_000, restFactor: 20 };
 const PAGE_COST = 4;
 /** The approximate memory for the rows of an upload. */
 const UPLOAD_BYTES = 512;
-/** Only the first owners of a chunk look at all others, because an object may have thousands of copies. */
+/** Only the first owners of a chunk look at the others, because an object may have thousands of copies. */
 const COUNTING_OWNERS = 8;
 
 export interface OrphanWatchParts {
@@ -53,7 +56,11 @@ export interface OrphanWatchParts {
 
 /** The methods of ChunkCollector that the rounds use. */
 export interface Collector {
-  scan(isWanted: (owner: Path) => boolean, beforeRead: () => Promise<void>): AsyncIterator<readonly SuspectRows[], undefined>;
+  scan(
+    isWanted: (owner: Path) => boolean,
+    beforeRead: () => Promise<void>,
+    cursor: { after: string },
+  ): AsyncIterator<readonly SuspectRows[], undefined>;
   rowsOf(uploads: readonly string[], owner: Path): AsyncIterable<OwnedRows>;
   unnamedIn(group: OwnedRows): Promise<{ readonly head: Head; readonly rows: readonly ChunkRow[] }>;
   newBatch(outcomes: SearchOutcomes): UnreleasedRows;
@@ -65,11 +72,7 @@ export interface Collector {
 interface Scan {
   readonly pages: AsyncIterator<readonly SuspectRows[], undefined>;
   readonly beganMs: number;
-  /** The number of the last daily maintenance when the scan began. */
-  readonly day: number;
-  readonly unfinished: { chunks: number; sizeBytes: number };
-  /** The time that the scan's work takes at its rate limit. */
-  costMs: number;
+  readonly progress: ScanProgress;
   endedMs?: number;
 }
 
@@ -82,6 +85,7 @@ export class OrphanWatch {
   readonly worker: Worker;
   /** The scan that is running, or the last one. */
   #scan: Scan | undefined;
+  #savedHint: string | undefined;
   /** What unfinished uploads owned during the last complete scan. */
   unfinished = { chunks: 0, sizeBytes: 0 };
   /** Whether the chunks from before the start have not all been examined yet. */
@@ -151,7 +155,9 @@ export class OrphanWatch {
 
   /** Resolves with true if a scan is unfinished. A long scan is interrupted, so that it does not hold up the known orphans. */
   async #round(): Promise<boolean> {
-    const scan = this.#scan === undefined || this.#needsScanAfter(this.#scan) ? this.#beginScan() : this.#scan;
+    this.#scan ??= this.#resumeScan();
+    if (this.#needsScanAfter(this.#scan)) this.#scan = this.#beginScan();
+    const scan = this.#scan;
     const isScanning = scan.endedMs === undefined;
     if (isScanning) await this.#continueScan(scan);
     const hasEnded = scan.endedMs !== undefined;
@@ -159,10 +165,12 @@ export class OrphanWatch {
     const outdatedMs = isScanning && hasEnded ? scan.beganMs : Number.NEGATIVE_INFINITY;
     await this.#backlog.measure(() => this.#examineAll((orphan) => orphan.examinedMs <= outdatedMs || this.#isDue(orphan)));
     if (hasEnded) this.isCounting = this.#list.refusedCount > 0;
+    if (scan.progress.costMs > SCAN_SCHEDULE.shortMs || this.#savedHint !== undefined)
+      await this.#save(scan).catch((error: unknown) => this.worker.recordOrThrow(error));
     return !hasEnded;
   }
 
-  #needsScanAfter({ beganMs, endedMs, costMs, day }: Scan): boolean {
+  #needsScanAfter({ beganMs, endedMs, progress: { costMs, day } }: Scan): boolean {
     const { maintenance } = this.#parts.workers;
     if (endedMs === undefined) return false;
     if (this.#list.refusedCount > 0) return true;
@@ -170,24 +178,43 @@ export class OrphanWatch {
     return maintenance.number !== day || (maintenance.isAwake && this.#nowMs - endedMs >= SCAN_SCHEDULE.restFactor * costMs);
   }
 
-  #beginScan(): Scan {
-    const scan: Scan = {
-      pages: this.#collector.scan(
-        () => true,
-        () => this.#spend(scan, 1),
-      ),
-      beganMs: this.#nowMs,
-      day: this.#parts.workers.maintenance.number,
-      unfinished: { chunks: 0, sizeBytes: 0 },
-      costMs: 0,
-    };
+  #beginScan(saved?: ScanProgress): Scan {
+    const { runtime, workers } = this.#parts;
+    const day = workers.maintenance.number;
+    const progress = saved ?? { day, unfinished: { chunks: 0, sizeBytes: 0 }, costMs: 0, endedAtMs: 0, after: "" };
+    const pages = this.#collector.scan(
+      () => true,
+      () => this.#spend(progress, 1),
+      progress,
+    );
+    const scan: Scan = { pages, beganMs: this.#nowMs, progress };
+    if (progress.endedAtMs > 0) {
+      scan.endedMs = this.#nowMs - Math.max(0, runtime.clock.wallMs() - progress.endedAtMs);
+      this.unfinished = progress.unfinished;
+    }
     this.#list.refusedCount = 0;
-    this.#scan = scan;
     return scan;
   }
 
-  #spend(scan: Scan, cost: number): Promise<void> {
-    scan.costMs += (1_000 * cost) / GARBAGE_OWNERS_PER_SEC;
+  /** Takes over the scan of the previous process, unless that has left deletion marks, which only a whole scan finds. */
+  #resumeScan(): Scan {
+    const { chunks, store } = this.#parts;
+    this.#savedHint = store.hint(SCAN_HINT);
+    return this.#beginScan(chunks.doomedRows > 0 ? undefined : decodeProgress(this.#savedHint));
+  }
+
+  /** Stores the progress of a long scan, after the suspects that it has found. */
+  async #save({ progress }: Scan): Promise<void> {
+    const { alarms, replica } = this.#parts;
+    const hint = progress.costMs > SCAN_SCHEDULE.shortMs ? encodeProgress(progress) : undefined;
+    if (hint !== undefined && (alarms.databaseFull || !(await this.#list.save()))) return;
+    if (hint === this.#savedHint || this.worker.isStopped) return;
+    await replica.write({ hints: [[SCAN_HINT, hint]] });
+    this.#savedHint = hint;
+  }
+
+  #spend(progress: ScanProgress, cost: number): Promise<void> {
+    progress.costMs += (1_000 * cost) / GARBAGE_OWNERS_PER_SEC;
     return this.#rate.spend(cost);
   }
 
@@ -197,16 +224,17 @@ export class OrphanWatch {
       if (this.worker.isStopped) return;
       if (suspects === undefined) {
         scan.endedMs = this.#nowMs;
-        this.unfinished = scan.unfinished;
+        scan.progress.endedAtMs = this.#parts.runtime.clock.wallMs();
+        this.unfinished = scan.progress.unfinished;
         return;
       }
-      for (const one of suspects) this.#noteScanned(scan, one);
+      for (const one of suspects) this.#noteScanned(scan.progress, one);
       await this.#list.written();
-      await this.#spend(scan, PAGE_COST);
+      await this.#spend(scan.progress, PAGE_COST);
     }
   }
 
-  #noteScanned({ unfinished }: Scan, { owner, rows, state }: SuspectRows): void {
+  #noteScanned({ unfinished }: ScanProgress, { owner, rows, state }: SuspectRows): void {
     for (const row of rows) {
       if (state === "unnamed" || this.#parts.chunks.isDoomed(row)) this.#add(owner, uploadOf(row));
       if (state !== "unfinished") continue;
@@ -279,12 +307,12 @@ export class OrphanWatch {
     const { store } = this.#parts;
     const first = store.rowsOfChunk(chunk, COUNTING_OWNERS);
     if (!first.some((row) => row.owner === owner)) return false;
-    const others = (first.length < COUNTING_OWNERS ? first : store.rowsOfChunk(chunk)).filter((row) => row.owner !== owner);
+    const others = first.length < COUNTING_OWNERS ? first : store.rowsOfChunk(chunk, COUNTING_OWNERS, "multipart ");
     // A completed multipart upload keeps its rows until they are found, and nobody reports those.
     for (const other of others) if (isUpload(other.owner)) this.#add(other.owner, upload);
-    return others.every((other) => {
+    return !findRow(store, chunk, (other) => {
       const orphan = this.#list.get(other.owner, upload);
-      return orphan?.isWhole === true && orphan.chunks === 0;
+      return other.owner !== owner && !(orphan?.isWhole === true && orphan.chunks === 0);
     });
   }
 }

@@ -22,15 +22,15 @@ export interface OwnedRows {
 }
 
 /**
- * Yields the wanted rows of these uploads, as many as one time slice can read. The rows of an upload are never separated. With
- * `onlyOwner`, most rows of other owners are not even read.
+ * Yields the wanted rows of these uploads, as many as one time slice can read. The rows of an upload are never separated. Most
+ * rows of other owners than `onlyOwners` are not even read. That list is sorted, and an entry that ends with a space is a prefix.
  */
 export async function* rowsOfUploads(
   { store, replica }: Source,
   slice: TimeSlice,
   uploads: readonly string[],
   isWanted: (row: ChunkRow) => boolean,
-  onlyOwner?: Path,
+  onlyOwners: readonly string[],
 ): AsyncGenerator<readonly ChunkRow[], undefined> {
   const left = [...new Set(uploads)].sort().reverse();
   let rows: ChunkRow[] = [];
@@ -40,11 +40,11 @@ export async function* rowsOfUploads(
   const read = (): void => {
     for (let upload = left.at(-1); upload !== undefined && !slice.isOver(); upload = left.at(-1)) {
       const page = store
-        .chunksAfter(last ? cursorAfter(last, onlyOwner) : upload, limit)
+        .chunksAfter(last ? cursorAfter(last, onlyOwners) : upload, limit)
         .filter((row) => uploadOf(row) === upload);
       rows.push(...page.filter(isWanted));
       last = page[limit - 1];
-      const seeks = onlyOwner !== undefined && page.some(({ owner }) => owner !== onlyOwner);
+      const seeks = !page.every(isWanted);
       limit = last && !seeks ? Math.min(SCAN_PAGE_MAX, 2 * limit) : FIRST_PAGE_ROWS;
       if (last !== undefined) continue;
       left.pop();
@@ -59,12 +59,24 @@ export async function* rowsOfUploads(
   }
 }
 
-/** The place after `last`, or, for one owner, shortly before the next row that it can have. */
-function cursorAfter(last: OwnedChunk, owner: Path | undefined): string {
-  if (owner === undefined) return rowName(last);
-  if (compareUtf8(last.owner, owner) >= 0) return last.chunk;
-  const before = [...owner].slice(0, -1).join("");
+/** The `onlyOwners` that include all registers of a file (base/register-name.ts). */
+export function ownersOfFile(path: Path): readonly string[] {
+  return [path, `multipart ${path} `, `part ${path} `, "upload ", `version ${path} `];
+}
+
+/** The place after `last`, or just before the next row that one of these owners can have. */
+function cursorAfter(last: OwnedChunk, owners: readonly string[]): string {
+  if (owners.some((start) => start.endsWith(" ") && last.owner.startsWith(start))) return rowName(last);
+  const next = owners.find((owner) => compareUtf8(owner, last.owner) > 0);
+  if (next === undefined) return last.chunk;
+  const before = justBefore(next);
   return rowName(compareUtf8(before, last.owner) > 0 ? { ...last, owner: before } : last);
+}
+
+function justBefore(name: string): string {
+  const characters = [...name];
+  const lower = String.fromCodePoint(Math.max(0, (characters.pop()?.codePointAt(0) ?? 0) - 1));
+  return characters.join("") + (lower > "\0" && lower.isWellFormed() ? `${lower}\u{10ffff}` : "");
 }
 
 /** Groups rows by their owner. An owner occurs more than once only if the rows exceed the memory for them. */

@@ -9,14 +9,14 @@
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { assert, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
+import { archivedAt, archivedCount, isArchived, newestArchived } from "../../core/register/archived.ts";
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
@@ -99,22 +99,48 @@ export class Purge {
         if (kind === "oldVersionBytes" && !isMarker(path)) counts.oldVersions += 1;
       }
     };
+    let isWhole = true;
+    // A file that has been written again has left the trash, but its old versions are still old.
+    const isDue = (newest: Head): boolean => this.#scope.versions || covers(scopeFor(newest), newest);
+    const discard = async (version: Version): Promise<void> => {
+      const result = this.#scope.dryRun ? "discarded" : await this.#discard(path, version, isDue);
+      if (result === "discarded") count([version]);
+      else if (result === "locked") locked += 1;
+      else if (result !== "gone") isWhole = false;
+    };
     for await (const version of this.#dueInArchive(path, head)) {
       if (this.#isLocked(version)) locked += 1;
-      else if (this.#scope.dryRun || (await coordinator.discard(path, version, OPERATION_BUDGET_MS, head.current)))
-        count([version]);
+      else await discard(version);
     }
     // The coordinator asks again with the newest head, in which a version may be locked, or current again.
     const choose = (newest: Head) => dueIn(scopeFor(newest), newest).filter((version) => !this.#isLocked(version));
     let dropped: readonly Version[] = choose(head);
     locked += dueIn(scopeFor(head), head).length - dropped.length;
     if (dropped.length > 0 && !this.#scope.dryRun) {
-      dropped = await coordinator.dropVersions(path, choose, OPERATION_BUDGET_MS);
+      const due = dropped;
+      let latest = head;
+      const chooseAgain = (newest: Head): readonly Version[] => {
+        latest = newest;
+        return choose(newest);
+      };
+      dropped = await coordinator.dropVersions(path, chooseAgain, OPERATION_BUDGET_MS);
       release.announce(path, dropped, this.#isAutomatic ? "replaced" : "purged");
+      // Writers may have pushed versions from the head into the archive meanwhile.
+      for (const version of due.toReversed()) if (isArchived(latest, version.version)) await discard(version);
     }
     count(dropped);
     counts.lockedVersions += locked;
-    if (isInTrash && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
+    if (isInTrash && isWhole && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
+  }
+
+  /** A refused version counts as a failure, and does not keep the file's other versions. */
+  #discard(path: Path, version: Version, isDue: (newest: Head) => boolean): Promise<string> {
+    return this.#parts.coordinator.discardOld(path, version, OPERATION_BUDGET_MS, isDue).catch((error: unknown) => {
+      if (codeOf(error) !== "WRONG_STATE") throw error;
+      this.counts.failures += 1;
+      this.#explain(messageOf(error));
+      return "refused";
+    });
   }
 
   /**

@@ -113,7 +113,7 @@ export class StrayCollector {
     const { chunks, store } = this.#parts;
     this.#requireRunning();
     if (isShardName(name)) return store.shardBytes(name) === undefined;
-    return store.rowsOfChunk(name).length === 0 && !chunks.isArriving(name);
+    return store.rowsOfChunk(name, 1).length === 0 && !chunks.isArriving(name);
   }
 
   #requireRunning(): void {

@@ -4,6 +4,7 @@
  * The index is ordered by upload, so the parts of a large file are scattered over all of it. The scan reads such a head once, and
  * keeps a fingerprint of each chunk that it names. Owners whose fingerprints do not fit into memory wait for another pass.
  */
+
 import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { countWhile } from "../../core/base/count-while.ts";
@@ -17,6 +18,7 @@ import { isLive } from "../../core/register/head.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { chunkCountOf, partsOfId } from "../../core/wire/extents.ts";
 import type { Extent, Head } from "../../core/wire/messages.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
 import { chunkPages, type Source } from "../replica/store-pages.ts";
 import { HEAD_READS_AT_ONCE, type OwnedRows } from "./owned-rows.ts";
 
@@ -64,12 +66,19 @@ export class SuspectScan {
     this.#options = options;
   }
 
-  /** Yields the suspects of each page of the index, even if it has none. */
-  async *pages(): AsyncGenerator<readonly SuspectRows[], undefined> {
+  /**
+   * Yields the suspects of each page of the index, even if it has none. It begins at `cursor`, and moves that past the rows that
+   * need no further pass.
+   */
+  async *pages(cursor: { after: string }): AsyncGenerator<readonly SuspectRows[], undefined> {
     const { isStopped, isWanted } = this.#options;
     do {
-      for await (const rows of chunkPages(this.#source, { isStopped }))
-        yield await this.#examine(rows.filter((row) => this.#chosen?.has(row.owner) !== false && isWanted(row)));
+      for await (const rows of chunkPages(this.#source, { isStopped, after: cursor.after })) {
+        const suspects = await this.#examine(rows.filter((row) => this.#chosen?.has(row.owner) !== false && isWanted(row)));
+        const last = rows.at(-1);
+        if (last !== undefined && this.#postponed.size === 0) cursor.after = rowName(last);
+        yield suspects;
+      }
       [this.#chosen, this.#postponed, this.#largeBytes] = [this.#postponed, new Set(), 0];
       this.#large.clear();
     } while (this.#chosen.size > 0);

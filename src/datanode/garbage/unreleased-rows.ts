@@ -5,9 +5,9 @@
  *
  * The search comes before the steps of P22, because their settle would write an empty head over a file that is only hidden.
  */
+
 import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
-import type { ChunkId, Path } from "../../core/base/ids.ts";
-import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
 import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readNeed } from "../../core/register/quorum.ts";
@@ -15,6 +15,7 @@ import { chunkIn, partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { rowOfOwner } from "../chunks/chunk-owners.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { requireUndamaged } from "../health/database-damage.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
@@ -24,7 +25,6 @@ import { OwnerSearch, type OwnerSearchParts } from "./owner-search.ts";
 
 /** A search begins when this many rows, or UPLOADS_AT_ONCE uploads, are waiting. */
 const ROWS_AT_ONCE = 65_536;
-const OWNERS_CACHED_MAX = 65_536;
 /** A search is repeated if replicas have changed meanwhile. */
 const SEARCH_TRIES_MAX = 3;
 
@@ -112,13 +112,9 @@ export class UnreleasedRows {
     requireUndamaged(store);
     const names = new Set(suspects.map(rowName));
     const needed = new Set<ChunkId>();
-    // An object may have thousands of copies, so the owners of a chunk are not read again for each.
-    const cache = new BoundedCache<ChunkId, ReadonlySet<Path>>(OWNERS_CACHED_MAX, (owners) => 1 + owners.size);
     const search = new OwnerSearch(this.#parts, worker, readNeed);
     for await (const row of search.rowsFor(new Set(suspects.map(({ chunk }) => chunk)))) {
-      const owners = cache.get(row.chunk) ?? new Set(store.rowsOfChunk(row.chunk).map(({ owner }) => owner));
-      cache.set(row.chunk, owners);
-      const hasRow = owners.has(row.owner) || (await this.#restore(row));
+      const hasRow = rowOfOwner(store, row) !== undefined || (await this.#restore(row));
       if (!hasRow || names.has(rowName(row))) needed.add(row.chunk);
       await worker.yieldIfDue();
     }

@@ -30,6 +30,7 @@ import { decodeHeld } from "../../core/register/reader.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import { type Ballot, type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
+import { rowOfOwner } from "../chunks/chunk-owners.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -185,7 +186,7 @@ export class AntiEntropyRepair {
   }
 
   #rowOf(chunk: ChunkId, owner: Path): ChunkRow | undefined {
-    return this.#parts.store.rowsOfChunk(chunk).find((one) => one.owner === owner);
+    return rowOfOwner(this.#parts.store, { chunk, owner });
   }
 
   /** Fetches all chunks of the head that are missing here. Returns the last failure, if there was one. */

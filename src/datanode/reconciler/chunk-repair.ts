@@ -114,7 +114,7 @@ export class ChunkRepair {
       chunks.bad.giveUp(chunk);
       return true;
     }
-    const addedBytes = store.rowsOfChunk(chunk).length > 0 && chunks.hasCopy(chunk) ? 0 : row.sizeBytes;
+    const addedBytes = store.rowsOfChunk(chunk, 1).length > 0 && chunks.hasCopy(chunk) ? 0 : row.sizeBytes;
     if (alarms.diskFull || (addedBytes > 0 && repairSpace.isExhausted)) return false;
     try {
       const bytes = await this.#fetch(row);

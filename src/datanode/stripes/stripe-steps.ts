@@ -326,7 +326,7 @@ export class StripeSteps {
     const { chunk, owner, checksum } = wanted;
     if (!maps.map.storage) return "copy";
     return await stripeRecords.attempt(chunk, async (attempt) => {
-      const stripe = store.rowsOfChunk(chunk).length > 0 ? undefined : await this.#stripeOfOthers(wanted);
+      const stripe = store.rowsOfChunk(chunk, 1).length > 0 ? undefined : await this.#stripeOfOthers(wanted);
       if (stripe === undefined) return "copy";
       const answers = await holders.vouchAll(chunk, stripe, stripe.holders);
       const held = stripe.holders.map((node, place) => (answers[place] === "held" ? node : NO_HOLDER));

@@ -71,7 +71,7 @@ export class WriterStripes {
     await chunks.expect(row);
     await stripeRecords.attempt(chunk, async (attempt) => {
       if (chunks.bad.has(chunk)) throw notRecorded(chunk, "it is being repaired");
-      if (store.rowsOfChunk(chunk).length > 0) {
+      if (store.rowsOfChunk(chunk, 1).length > 0) {
         if (chunks.rowOf(row)?.checksum !== row.checksum) throw otherBytes(chunk);
         if (attempt.isVoid) throw notRecorded(chunk, "it is being changed");
         return;

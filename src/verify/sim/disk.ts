@@ -120,7 +120,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     hintsAfter: (after, limit) => store.hintsAfter(after, limit),
     cursor: (diskId) => store.cursor(diskId),
     mayHideOwner: (row) => store.mayHideOwner?.(row) === true,
-    rowsOfChunk: (chunk, limit) => store.rowsOfChunk(chunk, limit),
+    rowsOfChunk: (chunk, limit, from) => store.rowsOfChunk(chunk, limit, from),
     stripeOf: (chunk) => store.stripeOf(chunk),
     stripesAfter: (after, limit) => store.stripesAfter(after, limit),
     shardBytes: (shard) => store.shardBytes(shard),

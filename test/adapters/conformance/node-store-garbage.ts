@@ -84,6 +84,21 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         expect([again.shardUsage(), again.shardBytes("b")]).toEqual([{ shards: 1, sizeBytes: 10 }, undefined]);
       }));
 
+    test("some rows of a chunk can be read, and a row that is being committed does not hide the others", () =>
+      using(async ({ store }) => {
+        const rowOf = (owner: string) => ({ chunk: "a-0", owner, sizeBytes: 1, checksum: "" });
+        await store.commit(writes({ chunks: ["/b", "/d", "/c"].map(rowOf) }));
+        expect(["/", "/c", "/cc", "/e"].map((from) => ownersOf(store.rowsOfChunk("a-0", 2, from)).join())).toEqual([
+          "/b,/c",
+          "/c,/d",
+          "/d",
+          "",
+        ]);
+        const committed = store.commit(writes({ chunks: [rowOf("/a")] }));
+        expect(ownersOf(store.rowsOfChunk("a-0", 1))).toEqual(["/b"]);
+        await committed;
+      }));
+
     test("a chunk has a row for each owner, and its bytes count once", () =>
       using(async ({ store, reopen }) => {
         const row = { chunk: "a-0", owner: "/a", sizeBytes: 1_000_000, checksum: "xxh3:0" };

@@ -1,13 +1,16 @@
 /** The collectors work once for each file, and no limit on memory slows them down. Tiny limits stand in for a large store. */
+
 import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { OVERDUE_MS_MAX, workerFindings } from "../../../src/core/doctor/workers.ts";
+import { rowName } from "../../../src/core/wire/owned-chunk.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { ChunkCollector } from "../../../src/datanode/garbage/chunk-collector.ts";
 import { RELEASE_MEMORY } from "../../../src/datanode/garbage/chunk-release.ts";
 import { ORPHAN_MEMORY } from "../../../src/datanode/garbage/orphan-list.ts";
 import { SCAN_SCHEDULE } from "../../../src/datanode/garbage/orphan-watch.ts";
 import { RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
+import { decodeProgress, encodeProgress, SCAN_HINT } from "../../../src/datanode/garbage/scan-progress.ts";
 import { SCAN_MEMORY } from "../../../src/datanode/garbage/suspect-scan.ts";
 import { TOMBSTONE_MEMORY } from "../../../src/datanode/garbage/tombstone-collector.ts";
 import { Peers } from "../../../src/datanode/membership/peers.ts";
@@ -251,4 +254,27 @@ test("a replaced version keeps its grace for downloads, although a scan has seen
   expect(chunkFiles()).toHaveLength(1);
   runtime.advance(25_000);
   expect(chunkFiles()).toEqual([]);
+});
+
+test.each([
+  ["does not repeat a finished scan", (progress) => progress, 0],
+  ["continues an unfinished scan", (progress, after) => ({ ...progress, endedAtMs: 0, after }), 10],
+  ["scans again on the next day", (progress) => ({ ...progress, day: progress.day - 1 }), 40],
+  ["ignores a malformed note of the last scan", (progress) => ({ ...progress, day: Number.NaN }), 40],
+])("a restart %s, and still knows its orphans", async (_, change, headsRead) => {
+  using _scans = override(SCAN_SCHEDULE, RARE_SCANS);
+  const { cluster, putAll, store, until, status, collectAfter } = await start();
+  await putAll();
+  const after = rowName(store.chunksAfter("", 30).at(-1));
+  await until(store.commit(writes({ chunks: [{ chunk: `${"0".repeat(16)}-0`, owner: "/gone", sizeBytes: 5, checksum: "" }] })));
+  await collectAfter(0);
+  cluster.crash(1);
+  const progress = decodeProgress(store.hint(SCAN_HINT));
+  expect(progress.after).toBe(rowName(store.chunksAfter("", 99).at(-1)));
+  await until(store.commit(writes({ hints: [[SCAN_HINT, encodeProgress(change(progress, after))]] })));
+  using call = spyOn(Peers.prototype, "call");
+  cluster.restart(1);
+  cluster.runtime.advance(10_000);
+  expect(call.mock.calls.filter(([, , { read }]) => PATHS.includes(read?.path))).toHaveLength(headsRead);
+  expect((await status()).garbage).toMatchObject({ orphanChunks: 1, isCounting: false });
 });

@@ -67,7 +67,7 @@ test("no rule applies to a left-out object of which only some versions have been
   const marked = { ...stored, head: headCodec.encode({ ...headCodec.decode(stored.head), leftOut: "some" }) };
   const register = store.register.bind(store);
   using _ = spyOn(store, "register").mockImplementation((path) => (path === "/b/f" ? marked : register(path)));
-  using discard = spyOn(Coordinator.prototype, "discard").mockResolvedValue(false);
+  using discard = spyOn(Coordinator.prototype, "discardOld").mockResolvedValue("not-due");
   await runAfter(RULE_DAY_MS);
   expect(discard).not.toHaveBeenCalled();
 });
@@ -92,7 +92,7 @@ test("a delete marker stays while only an archived version is behind it", async 
 
 test.each([
   ["spend", RateLimit],
-  ["discard", Coordinator],
+  ["discardOld", Coordinator],
 ])("an expired version that is current again just before %s stays", async (method, type) => {
   const { client, until, put, skip, run, versions } = await bucketWith(withRules({ discardAfterMs: DAY_MS }));
   await until(put("/b/f"));
@@ -139,4 +139,33 @@ test("a file that is written after a mirror has ended is left to the tombstone c
   await until(putAndDelete("/b/f"));
   await runAfter(8 * DAY_MS);
   expect(await versions("/b/f")).toEqual([[2, 1]]);
+});
+
+test("a rule finishes a key that is written before each of its deletions", async () => {
+  const { until, put, runAfter, versions } = await bucketWith(withRules({ discardAfterMs: DAY_MS }));
+  await until(put("/b/f", 4));
+  const { discardOld } = Coordinator.prototype;
+  using _ = spyOn(Coordinator.prototype, "discardOld").mockImplementation(async function (...parameters) {
+    await put("/b/f");
+    return await discardOld.apply(this, parameters);
+  });
+  await runAfter(RULE_DAY_MS);
+  expect(await versions("/b/f")).toEqual([[7, 6, 5, 4]]);
+});
+
+test("an expired version stays if it becomes current and is replaced again", async () => {
+  const { client, until, put, runAfter, versions } = await bucketWith(withRules({ discardAfterMs: DAY_MS }));
+  await until(put("/b/f"));
+  const { version, random } = await until(client.put("/b/f", SMALL));
+  using _ = interrupt(Coordinator, "discardOld", () => client.removeVersion("/b/f", { version, random }).then(() => put("/b/f")));
+  await runAfter(RULE_DAY_MS);
+  expect(await versions("/b/f")).toEqual([[3, 1]]);
+});
+
+test("a refused version is tried again in the next round", async () => {
+  const { until, put, runAfter, versions } = await bucketWith(withRules({ discardAfterMs: DAY_MS }));
+  await until(put("/b/f", 2));
+  using _ = spyOn(Coordinator.prototype, "mutate").mockResolvedValueOnce({ outcome: { refusal: "BAD_USAGE" } });
+  await runAfter(RULE_DAY_MS);
+  expect(await versions("/b/f")).toEqual([[2]]);
 });

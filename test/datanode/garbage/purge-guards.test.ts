@@ -121,7 +121,7 @@ test("emptying the trash leaves the archive of a file that is re-created meanwhi
   const { client, until, put, putAndDelete, set, versions } = await collectingCluster();
   await until(set("/b", VERSIONED));
   await until(putAndDelete("/b/f", MANY));
-  using _ = interrupt(Coordinator, "discard", () => put("/b/f"));
+  using _ = interrupt(Coordinator, "discardOld", () => put("/b/f"));
   await until(client.purge("/", { trash: true, versioned: ["/b"] }));
   expect((await versions("/b/f"))[0]).toHaveLength(MANY + 2);
 });
@@ -197,4 +197,37 @@ test("a purge stops when its client has gone", async () => {
   await until(cluster.member(1).node.purge({ ...REQUEST, step: PurgeStep.HEADS }));
   cluster.runtime.advance(12_000);
   expect(await versions("/f")).toEqual([[2, 1]]);
+});
+
+test("a purge finishes a key that is being written, and leaves the version that was current", async () => {
+  const { cluster, client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  using _ = interrupt(Coordinator, "discardOld", () => sleep(cluster.runtime.timers, 10).then(() => put("/b/f", MANY)));
+  expect(await until(client.purge("/", { ...ALL, versioned: ["/b"] }))).toMatchObject({ oldVersions: MANY - 1, failures: 0 });
+  expect(await versions("/b/f")).toEqual([Array.from({ length: MANY + 1 }, (_, at) => 2 * MANY - at)]);
+});
+
+test("a purge leaves an archived version that is current again", async () => {
+  const { client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  using _ = interrupt(Coordinator, "discardOld", async () => {
+    for (const { version, operation } of (await client.versions("/b/f")).slice(0, -1))
+      await client.removeVersion("/b/f", { version, random: operation.random });
+  });
+  await until(client.purge("/", { ...ALL, versioned: ["/b"] }));
+  expect(await versions("/b/f")).toEqual([[1]]);
+});
+
+test.each([
+  ["NOT_ALLOWED", { lockedVersions: 1, failures: 0 }],
+  ["BAD_USAGE", { failures: 1, causes: [expect.stringContaining("too many gaps")] }],
+])("a purge reports a version that is refused with %s, and takes the others", async (refusal, expected) => {
+  const { client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  using _ = spyOn(Coordinator.prototype, "mutate").mockResolvedValueOnce({ outcome: { refusal } });
+  expect(await until(client.purge("/", { ...ALL, versioned: ["/b"] }))).toMatchObject(expected);
+  expect(await versions("/b/f")).toEqual([[MANY, 1]]);
 });

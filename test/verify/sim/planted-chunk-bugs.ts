@@ -40,8 +40,8 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
     ],
     [
       "a put of other bytes under a stored chunk's ID is acknowledged",
-      "row.owner === owner && row.checksum === checksum",
-      "row.owner === owner",
+      "this.rowOf(wanted)?.checksum === checksum",
+      "this.rowOf(wanted) !== undefined",
     ],
     ["a repeated put is acknowledged although the chunk was marked for deletion meanwhile", "await this.stays(wanted);", ""],
     [
@@ -53,10 +53,10 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
     ["any bytes may replace a damaged copy", "this.bad.has(chunk) && !this.bad.canReplace(chunk, checksum)", "false"],
     [
       "a chunk that has a row is written like a new one",
-      "const indexed = store.rowsOfChunk(chunk).length > 0;",
+      "const indexed = store.rowsOfChunk(chunk, 1).length > 0;",
       "const indexed = false;",
     ],
-    ["a damaged copy is confirmed", "this.bad.has(chunk) ? [] :", ""],
+    ["a damaged copy is confirmed", "this.bad.has(wanted.chunk) ? undefined :", ""],
     [
       "a row that is marked for deletion is confirmed",
       "this.isDoomed(row) || this.rowOf(row) === undefined",
@@ -67,8 +67,8 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
       "maps.checkPartition(chunkPartitionOf(maps.map, row.chunk), configurations[at] ?? 0);",
       "",
     ],
-    ["a file becomes an owner of a chunk with another checksum", "isRight(row) &&", ""],
-    ["a file gets a chunk that its source does not own", "&& (from === undefined || row.owner === from)", ""],
+    ["a file becomes an owner of a chunk with another checksum", "checksum === undefined || row.checksum === checksum", "true"],
+    ["a file gets a chunk that its source does not own", "from === undefined ? findRow", "true ? findRow"],
     [
       "a new row keeps a stripe that the node must drop to join the partition",
       "stripeRecords.isJoining(chunk) && stripeRecords.of(chunk) !== undefined",
@@ -79,7 +79,7 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/chunks/chunk-store.ts", "test/datanode/stripes/kept-shards.test.ts", [
     [
       "a copy that was restored from shards is deleted at once",
-      "if (store.rowsOfChunk(chunk).length === 0) await files",
+      "if (store.rowsOfChunk(chunk, 1).length === 0) await files",
       "await files",
     ],
   ]),
@@ -88,7 +88,7 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
     ["a file that is copied in during a recheck is quarantined", '|| (wasBad && fault.kind === "missing")', ""],
     [
       "a damaged copy counts as intact once its repair is given up",
-      "if (this.#parts.store.rowsOfChunk(chunk).length === 0) this",
+      "if (this.#parts.store.rowsOfChunk(chunk, 1).length === 0) this",
       "this",
     ],
     ["a new copy is stored for owners that expect other bytes", "&& other.checksum === checksum", ""],

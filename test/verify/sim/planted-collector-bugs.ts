@@ -75,7 +75,9 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["discarded chunks go at once", "0 : DISCARDED_MS", "0 : 0", "discarded"],
-    ["a release takes the chunks of other owners", "fileOf(owner) === path))", "true))", "another file"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+    ["a release takes the chunks of other owners", "fileOf(row.owner) === path &&", "", "another file"],
   ]),
   ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["a large download gets no more time", "(1_000 * sizeBytes)", "(0 * sizeBytes)", "may be read: read$"],
@@ -148,7 +150,12 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a rule discards a marker that hides an archive", "&& newestArchived(head) === 0", "", "archived"],
     ["a rule discards markers outside its prefix", "&& key.startsWith(rule.prefix)", "", "prefix"],
     ["any rule discards markers", "rule.expireMarkers &&", "", "young"],
-    ["a rule discards a version that is current again", "|| current.version <= version.version", "", "current again"],
+    [
+      "a rule discards a version that was current a moment ago",
+      "holds(newest, next) || holds(newest, head.current)",
+      "true",
+      "replaced again",
+    ],
     ["a rule does not wait for --keep", "clusterTime.passedMs(untilMs - keepMs) < untilMs", "false", "whole time"],
     ["the end of --keep ignores the retention", "index >= keptCount", "true", "retention"],
     [
@@ -179,7 +186,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "found expired",
     ],
     ["a rule discards a marker that hides a version", "!hasOneVersion(head)", "false", "is behind it"],
-    ["a removed rule still discards", "!isUnchanged ||", "", "just before"],
+    ["a removed rule still discards", "if (!(await this.#mayChange(path, settings))) return;", "await this.#mayChange(path, settings);", "just before"],
   ]),
   ...disabledGuards("src/datanode/replica/version-trimmer.ts", "test/datanode/garbage/trims.test.ts", [
     [

@@ -9,7 +9,7 @@ const steps = editIn("datanode/stripes/stripe-steps");
 
 const recipe = "direct-shards";
 const ALL_VOUCH = 'if (!answers.every((answer) => answer === "held"))';
-const HAS_ROWS = "if (store.rowsOfChunk(chunk).length > 0) {";
+const HAS_ROWS = "if (store.rowsOfChunk(chunk, 1).length > 0) {";
 
 export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
@@ -38,7 +38,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "writer-stripe-replaces-a-row",
     wrong: "a writer's stripe replaces the stripe that a replica has (P57)",
-    edits: [writers(HAS_ROWS, "if (store.rowsOfChunk(chunk).length > 0 && chunks.hasCopy(chunk)) {")],
+    edits: [writers(HAS_ROWS, "if (store.rowsOfChunk(chunk, 1).length > 0 && chunks.hasCopy(chunk)) {")],
     recipe,
     seed: 56_000_000,
   },

@@ -28,13 +28,21 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
       "void result;",
     ],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/node-store.ts", "test/adapters/storage/node-store.test.ts", [
+    [
+      "a row that is being committed hides the chunk's other owners",
+      "limit && limit + coming.size",
+      "limit",
+      "some rows of a chunk",
+    ],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-index.ts", "test/adapters/storage/node-store.test.ts", [
     [
       "a stripe is deleted with the first of its chunk's rows",
-      "if (this.#sql.rowsOfChunk.row(chunk) === undefined) this",
+      "if (this.#sql.rowsOfChunk.row(chunk, 1) === undefined) this",
       "this",
     ],
-    ["a stripe is stored for a chunk that has no row", "this.rowsOf(row.chunk).length === 0 ? 0 :", ""],
+    ["a stripe is stored for a chunk that has no row", "this.rowsOf(row.chunk, 1).length === 0 ? 0 :", ""],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/node-schema.ts", "test/adapters/storage/node-store.test.ts", [
     [

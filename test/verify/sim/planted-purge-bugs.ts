@@ -2,6 +2,9 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["a version that is current again is discarded as old", "newest.current.version > old.version &&", "", "current again"],
+  ]),
   ...disabledGuards("src/datanode/garbage/no-trash-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a later deletion is erased with an earlier one", "head.current.writtenAtMs <= deletedAtMs &&", "", "bare tombstone"],
     ["a tombstone with versions is erased early", "&& head.history.length === 0", "", "bare tombstone"],
@@ -26,8 +29,8 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a purge takes young archived versions", "version.writtenAtMs > this.#scope.beforeMs", "false", "archived versions"],
     [
       "a purge takes the archive of a re-created file",
-      "version, OPERATION_BUDGET_MS, head.current",
-      'version, OPERATION_BUDGET_MS, (await coordinator.settledHead(path, "settle")).current',
+      "this.#scope.versions || covers(scopeFor(newest), newest)",
+      "true",
       "archive of",
     ],
     ["a purge takes the history of a re-created file", "if (!covers(scope, head)) return [];", "", "written again"],
@@ -83,12 +86,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a purge ignores versioning", "settings.periods.length === 0 &&", "", "unless it is named"],
     ["a purge ignores locks in the archive", "if (this.#isLocked(version))", "if (false)", "unless it is named"],
     ["a purge ignores locks in the head", "!this.#isLocked(version)", "true", "unless it is named"],
-    [
-      "a dry run discards archived versions",
-      "this.#scope.dryRun || (await coordinator.discard",
-      "(await coordinator.discard",
-      "unless it is named",
-    ],
+    ["a dry run discards archived versions", 'this.#scope.dryRun ? "discarded"', 'false ? "discarded"', "unless it is named"],
     ["a dry run drops versions", "dropped.length > 0 && !this.#scope.dryRun", "dropped.length > 0", "only counts"],
     ["a dry run erases tombstones", "if (this.#scope.dryRun) return;", "", "only counts"],
     ["emptying the trash drops old versions", "return versions && hasVersions", "return hasVersions", "only the kinds"],

@@ -79,7 +79,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ["old bytes are restored over a chunk that was put again", "else if (!attempt.isVoid) await", "else await"],
     ["a stripe is recorded although a shard was not stored", "if (vouching.size < shards.length) throw failure;", ""],
     ["a stripe names a holder that has not answered", 'else if (answer !== "held") throw noAnswerError(node);', ""],
-    ["a stripe that is taken over replaces a copy", "store.rowsOfChunk(chunk).length > 0 ? undefined :", ""],
+    ["a stripe that is taken over replaces a copy", "store.rowsOfChunk(chunk, 1).length > 0 ? undefined :", ""],
     ["a stripe with another checksum is taken over", "&& stripe.checksum === checksum", ""],
     ["a stripe is taken over while the other replicas still keep copies", "|| found.hasCopy", ""],
     ["a stripe is taken over without a holder that cannot be found again", "if (successors.length > 0)", "if (false)"],

@@ -1,6 +1,6 @@
 /** The table of chunks on a DataNode's disk, and their stripes. Its writes return how many bytes the copies have grown by. */
 
-import type { ChunkId } from "../../../core/base/ids.ts";
+import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { ChunkRow, StripeRow } from "../../../core/datanode-ports.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { parseRowName } from "../../../core/wire/owned-chunk.ts";
@@ -17,8 +17,9 @@ export class ChunkIndex {
     this.#stripes = stripes;
   }
 
-  rowsOf(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
-    const rows = limit === undefined ? this.#sql.rowsOfChunk.rows(chunk) : this.#sql.firstRowsOfChunk.rows(chunk, limit);
+  rowsOf(chunk: ChunkId, limit = -1, from?: Path): readonly ChunkRow[] {
+    const rows =
+      from === undefined ? this.#sql.rowsOfChunk.rows(chunk, limit) : this.#sql.rowsOfChunkFrom.rows(chunk, from, limit);
     return rows.map(([owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
   }
 
@@ -45,12 +46,12 @@ export class ChunkIndex {
     return this.#growth(chunk, () => {
       this.#sql.dropChunk.run(chunk, owner);
       this.#sql.spare.run(chunk, owner);
-      if (this.#sql.rowsOfChunk.row(chunk) === undefined) this.#stripes.dropStripe(chunk);
+      if (this.#sql.rowsOfChunk.row(chunk, 1) === undefined) this.#stripes.dropStripe(chunk);
     });
   }
 
   putStripe(row: StripeRow): number {
-    return this.rowsOf(row.chunk).length === 0 ? 0 : this.#growth(row.chunk, () => this.#stripes.putStripe(row));
+    return this.rowsOf(row.chunk, 1).length === 0 ? 0 : this.#growth(row.chunk, () => this.#stripes.putStripe(row));
   }
 
   dropStripe(chunk: ChunkId): number {

@@ -107,12 +107,12 @@ export function nodeStatements(database: Database) {
     ),
     rowsOfChunk: typedQuery<[string, number, string]>(
       database,
-      "SELECT owner, size, checksum FROM chunks WHERE chunk = ?",
+      "SELECT owner, size, checksum FROM chunks WHERE chunk = ? LIMIT +?",
       "tit",
     ),
-    firstRowsOfChunk: typedQuery<[string, number, string]>(
+    rowsOfChunkFrom: typedQuery<[string, number, string]>(
       database,
-      "SELECT owner, size, checksum FROM chunks WHERE chunk = ? LIMIT ?",
+      "SELECT owner, size, checksum FROM chunks WHERE chunk = ? AND owner >= +? ORDER BY owner LIMIT +?",
       "tit",
     ),
     chunkBefore: typedQuery<[string, string, string]>(
@@ -128,7 +128,7 @@ export function nodeStatements(database: Database) {
     ),
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
-    chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM chunks WHERE chunk = ?"),
+    chunkSize: database.prepare<[number | null]>("SELECT max(size) FROM (SELECT size FROM chunks WHERE chunk = ? LIMIT 8)"),
     doomed: typedQuery<[string, string]>(database, "SELECT chunk, owner FROM doomed", "tt"),
     doom: database.prepare<[]>("INSERT OR REPLACE INTO doomed VALUES (?, ?)"),
     spare: database.prepare<[]>("DELETE FROM doomed WHERE chunk = ? AND owner = ?"),

@@ -545,10 +545,15 @@ export class SqliteNodeStore implements NodeStore {
     return this.#damage.attempt("tables", () => this.#meta.cursor(diskId)) ?? 0;
   }
 
-  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
-    const rows = this.#damage.guard("chunks", () => this.#chunks.rowsOf(chunk, limit));
+  rowsOfChunk(chunk: ChunkId, limit?: number, from?: Path): readonly ChunkRow[] {
+    const read = (count?: number) => this.#damage.guard("chunks", () => this.#chunks.rowsOf(chunk, count, from));
+    const rows = read(limit);
     const coming = this.#committing?.newChunks;
-    return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
+    if (coming === undefined || !rows.some((row) => coming.has(rowName(row)))) return rows;
+    // Rows that are not on disk yet must not use up the limit, or an owned chunk would seem to have no owner.
+    return read(limit && limit + coming.size)
+      .filter((row) => !coming.has(rowName(row)))
+      .slice(0, limit);
   }
 
   mayHideOwner(row: ChunkRow): boolean {

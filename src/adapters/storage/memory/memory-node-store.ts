@@ -276,9 +276,12 @@ export class MemoryNodeStore implements NodeStore {
     return this.#cursors.now.get(diskId) ?? 0;
   }
 
-  rowsOfChunk(chunk: ChunkId, limit?: number): readonly ChunkRow[] {
+  rowsOfChunk(chunk: ChunkId, limit?: number, from?: Path): readonly ChunkRow[] {
     const coming = this.#flushing?.writes.chunks.filter((row) => row.chunk === chunk) ?? [];
-    return (this.#chunks.now.get(chunk) ?? []).slice(0, limit).filter(({ owner }) => !coming.some((row) => row.owner === owner));
+    const rows = (this.#chunks.now.get(chunk) ?? []).filter(({ owner }) => !coming.some((row) => row.owner === owner));
+    if (from === undefined) return rows.slice(0, limit);
+    const later = rows.filter(({ owner }) => compareUtf8(owner, from) >= 0);
+    return later.sort((a, b) => compareUtf8(a.owner, b.owner)).slice(0, limit);
   }
 
   stripeOf(chunk: ChunkId): StripeRow | undefined {

@@ -116,7 +116,7 @@ async function open(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promi
   const opened = await handler.openChunk(chunk);
   if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
   if (isShardName(chunk)) checkShard("read", caller);
-  else checkChunk("read", opened.owners, caller);
+  else checkChunk("read", opened.owners, caller, opened.findOwner);
   return opened;
 }
 

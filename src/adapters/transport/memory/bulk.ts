@@ -41,7 +41,7 @@ export class MemoryBulkClient implements BulkClient {
       if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
       const caller = this.#network.callerAt(this.#from);
       if (isShardName(chunk)) checkShard("read", caller);
-      else checkChunk("read", opened.owners, caller);
+      else checkChunk("read", opened.owners, caller, opened.findOwner);
       const { blob, sizeBytes, stripe } = opened;
       if (stripe !== undefined && readStripe !== undefined && range === undefined) return () => readStripe(stripe);
       if (range !== undefined && range.start >= sizeBytes) throw new QdfsError("BAD_REQUEST", `the chunk has ${sizeBytes} bytes`);
