@@ -186,7 +186,12 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "found expired",
     ],
     ["a rule discards a marker that hides a version", "!hasOneVersion(head)", "false", "is behind it"],
-    ["a removed rule still discards", "if (!(await this.#mayChange(path, settings))) return;", "await this.#mayChange(path, settings);", "just before"],
+    [
+      "a removed rule still discards",
+      "if (!(await this.#mayChange(path, settings))) return;",
+      "await this.#mayChange(path, settings);",
+      "just before",
+    ],
   ]),
   ...disabledGuards("src/datanode/replica/version-trimmer.ts", "test/datanode/garbage/trims.test.ts", [
     [
