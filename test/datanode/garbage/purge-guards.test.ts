@@ -231,3 +231,11 @@ test.each([
   expect(await until(client.purge("/", { ...ALL, versioned: ["/b"] }))).toMatchObject(expected);
   expect(await versions("/b/f")).toEqual([[MANY, 1]]);
 });
+
+test("the archived versions of a deleted file stay unless the trash is emptied", async () => {
+  const { client, until, putAndDelete, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(putAndDelete("/b/f", MANY));
+  await until(client.purge("/", { versions: true, versioned: ["/b"] }));
+  expect((await versions("/b/f"))[0]).toHaveLength(MANY + 1);
+});
