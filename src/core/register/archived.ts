@@ -22,6 +22,13 @@ export function isArchived({ older }: Head, version: number): boolean {
   return ranges.some((first, at) => at % 2 === 0 && first <= version && version <= (ranges[at + 1] ?? 0));
 }
 
+/** Whether an old version of `seen` cannot have been current since, because `newest` still has one of its successors. */
+export function hasStayedOld({ version }: Version, seen: Head, newest: Head): boolean {
+  const [archived = 0] = archivedBelow(newest, seen.current.version + 1);
+  const numbers = [archived, newest.current.version, ...newest.history.map((one) => one.version)];
+  return numbers.some((number) => version < number && number <= seen.current.version);
+}
+
 /** How many versions are archived, as the head says. A damaged head can say anything. */
 export function archivedCount({ older }: Head): number {
   return pairs(older?.archived ?? []).reduce((sum, [first, last]) => sum + Math.max(0, last - first + 1), 0);

@@ -9,8 +9,8 @@
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
-import type { NodeNumber } from "../../core/base/ids.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isInternalName } from "../../core/base/register-name.ts";
@@ -30,7 +30,7 @@ import { isInline } from "../../core/register/head.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { Accept, Reclaimed } from "../../core/wire/messages.ts";
+import type { Accept, Reclaimed, Version } from "../../core/wire/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { diskUsageOf, fileSystemSpaceOf } from "../health/disk-usage.ts";
 import { ALL_BUCKETS, selectionsOf } from "./bucket-order.ts";
@@ -59,6 +59,8 @@ const REST = { msMin: 10_000, factor: 20 };
 const REST_WHILE_WRITES_WAIT = { msMin: 1_000, factor: 3 };
 /** Once nothing has changed for `afterMs`, each pause between scans is as long as the idle time before it, up to `restMsMax`. */
 const IDLE = { afterMs: 300_000, restMsMax: 86_400_000 };
+/** The longest such pause of a DataNode that lacks some heads, and so does not notice every deletion. */
+const PARTIAL_VIEW_REST_MS_MAX = 600_000;
 /** An older version in an accept is being repaired, not written. */
 const NEW_VERSION_MS = 10_000;
 /** The pause between two steps in which the database shrinks, and the number of steps after which a round does its other work. */
@@ -152,13 +154,26 @@ export class AutoPurge {
   noteAccept({ path, head, combined = [] }: Accept): void {
     const accepted = isInternalName(path) ? undefined : readableHead(head);
     if (accepted === undefined) return;
+    // If few versions are kept, a restore drops its own source from the history.
+    const stored = accepted.current.version > 1 ? this.#storedHistory(path) : [];
     const sinceMs = this.#parts.runtime.clock.wallMs() - NEW_VERSION_MS;
     for (const [at, version] of versionsOf(accepted).entries()) {
       if (at > combined.length) return;
       // A restore stores old content again. It must not push out the files that are to be restored next.
-      const isRestored = accepted.history.slice(at).some(({ checksum }) => checksum === version.checksum);
+      const isRestored = [...accepted.history.slice(at), ...stored].some(({ checksum }) => checksum === version.checksum);
       if (isRestored || version.tombstone) continue;
       if (isInline(version) && version.writtenAtMs > sinceMs) this.noteClientWrite(version.sizeBytes + historyBytes(version));
+    }
+  }
+
+  /** A damaged row has no history here, because it must not make the accept fail. */
+  #storedHistory(path: Path): readonly Version[] {
+    try {
+      const head = this.#parts.store.register(path)?.head;
+      return (head && readableHead(head)?.history) ?? [];
+    } catch (error) {
+      if (!isOperatingFailure(error)) throw error;
+      return [];
     }
   }
 
@@ -396,8 +411,10 @@ export class AutoPurge {
 
   /** Scans never end for good, because locks expire and files change at other DataNodes without a trace on this one. */
   get #isAsleep(): boolean {
+    const { map } = this.#parts.maps;
+    const restMsMax = map.nodes.length > map.policy.n ? PARTIAL_VIEW_REST_MS_MAX : IDLE.restMsMax;
     const idleMs = this.#scan.endedMs - this.#unchanged.sinceMs;
-    return idleMs > IDLE.afterMs && this.#nowMs - this.#scan.endedMs < Math.min(idleMs, IDLE.restMsMax);
+    return idleMs > IDLE.afterMs && this.#nowMs - this.#scan.endedMs < Math.min(idleMs, restMsMax);
   }
 
   /** Returns false if nothing can be purged now. */

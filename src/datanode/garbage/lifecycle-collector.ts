@@ -25,7 +25,7 @@ import { isCovered, keptUntilMs, ownKeepMs } from "../../core/cluster/retention/
 import { keptSinceMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import { archivedAt, archivedCount, isArchived, newestArchived } from "../../core/register/archived.ts";
+import { archivedAt, archivedCount, hasStayedOld, newestArchived } from "../../core/register/archived.ts";
 import { mustStay } from "../../core/register/history.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
@@ -267,8 +267,7 @@ export class LifecycleCollector {
         if (this.#waitsForKeep(path, settings, version, next)) return;
         if (!(await this.#mayChange(path, settings))) return;
         // If newer versions are discarded meanwhile, this one may become current, and its period then begins again.
-        const hasStayedOld = (newest: Head): boolean => holds(newest, next) || holds(newest, head.current);
-        await this.#discard(path, version, hasStayedOld);
+        await this.#discard(path, version, head);
         this.#noteDiscard({ isAtLimit: index > 0 && index === count - DISCARDED_MAX });
       }
       version = next;
@@ -276,7 +275,8 @@ export class LifecycleCollector {
   }
 
   /** A refused version is tried again in the next round, and does not keep the file's other versions. */
-  async #discard(path: Path, version: Version, isDue: (newest: Head) => boolean): Promise<void> {
+  async #discard(path: Path, version: Version, seen: Head): Promise<void> {
+    const isDue = (newest: Head): boolean => hasStayedOld(version, seen, newest);
     const result = await this.#parts.coordinator.discardOld(path, version, OPERATION_BUDGET_MS, isDue).catch((error: unknown) => {
       if (codeOf(error) !== "WRONG_STATE") throw error;
       this.worker.recordFailure(messageOf(error));
@@ -324,10 +324,6 @@ function nextStep(
   // Without its delete marker, an older version would become current again.
   if (!hasOneVersion(head)) return "keep";
   return isDue || (rule.expireMarkers && key.startsWith(rule.prefix)) ? "discard-marker" : "keep";
-}
-
-function holds(head: Head, { version }: Version): boolean {
-  return isArchived(head, version) || [head.current, ...head.history].some((one) => one.version === version);
 }
 
 function hasOneVersion(head: Head): boolean {

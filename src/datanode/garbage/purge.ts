@@ -16,7 +16,7 @@ import { replicasOf } from "../../core/cluster/map/map.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import { archivedAt, archivedCount, isArchived, newestArchived } from "../../core/register/archived.ts";
+import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../core/register/archived.ts";
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
@@ -103,7 +103,8 @@ export class Purge {
     // A file that has been written again has left the trash, but its old versions are still old.
     const isDue = (newest: Head): boolean => this.#scope.versions || covers(scopeFor(newest), newest);
     const discard = async (version: Version): Promise<void> => {
-      const result = this.#scope.dryRun ? "discarded" : await this.#discard(path, version, isDue);
+      const mayGo = (newest: Head): boolean => hasStayedOld(version, head, newest) && isDue(newest);
+      const result = this.#scope.dryRun ? "discarded" : await this.#discard(path, version, mayGo);
       if (result === "discarded") count([version]);
       else if (result === "locked") locked += 1;
       else if (result !== "gone") isWhole = false;

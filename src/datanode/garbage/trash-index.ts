@@ -12,7 +12,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { isInternalName } from "../../core/base/register-name.ts";
 import { isKept } from "../../core/cluster/retention/versioning.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { CONTROL_CALL_MS, FREE_BYTES_MIN, MIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { CONTROL_CALL_MS, FREE_BYTES_MIN, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { isInline } from "../../core/register/head.ts";
 import { historyBytes } from "../../core/register/history-room.ts";
 import { readableHead } from "../../core/wire/codec.ts";
@@ -138,11 +138,36 @@ export class TrashIndex {
       const from: string = after;
       const hints = await replica.readBetweenCommits(() => store.hintsAfter(from, PAGE_ENTRIES));
       const files = hints.filter(([key]) => key.startsWith(KEY.file));
-      for (const [key, text] of files) addSize(sizes, key, oldBytesIn(text));
+      const rewritten = await this.#completeSizes(files);
+      for (const [key, text] of files) addSize(sizes, key, oldBytesIn(rewritten.has(key) ? rewritten.get(key) : text));
       after = files.at(-1)?.[0];
       await this.worker.yieldIfDue();
     }
     [this.#sizes, this.#lacksSizes] = [sizes, false];
+  }
+
+  /** Rewrites the hints of release 0.8.0, which lack the size of chunked versions. Returns what it has written. */
+  async #completeSizes(files: readonly (readonly [key: string, text: string])[]): Promise<Hints> {
+    const { replica, store } = this.#parts;
+    const hints: Hints = new Map();
+    for (const [key, text] of files) {
+      if (!/^\d+ [\d,]+ [\d,]*$/.test(text)) continue;
+      await this.worker.yieldIfDue();
+      if (this.worker.isStopped) break;
+      const path = key.slice(KEY.file.length);
+      const bytes = store.register(path)?.head;
+      hints.set(key, `${text} ${(await this.#entriesOf(path, bytes && readableHead(bytes))).chunkedBytes}`);
+    }
+    if (hints.size === 0 || this.worker.isStopped) return new Map();
+    this.#requireRoom();
+    await replica.write({ hints: [...hints] });
+    return hints;
+  }
+
+  #requireRoom(): void {
+    const { files, store } = this.#parts;
+    if (files.freeBytes() + store.reusableBytes() < WRITABLE_ABOVE_BYTES)
+      throw new QdfsError("STORAGE_FULL", "the disk has no room for the index of old versions");
   }
 
   /** Has the file's entries compared with its head. If too many wait for that, a later search reports it again. */
@@ -189,7 +214,7 @@ export class TrashIndex {
   }
 
   async #indexPage(): Promise<void> {
-    const { files, replica, store } = this.#parts;
+    const { replica, store } = this.#parts;
     const { changes, through } = await replica.readBetweenCommits(() => store.changesAfter(this.#sequence, SCAN_PAGE_MAX));
     const heads = new Map(changes.map(({ path, head }) => [path, head]));
     const hints: Hints = new Map();
@@ -205,8 +230,7 @@ export class TrashIndex {
     }
     if (this.worker.isStopped) return;
     if (hints.size > 0 || through - this.#savedSequence >= UNSAVED_CHANGES_MAX) {
-      if (files.freeBytes() + store.reusableBytes() < WRITABLE_ABOVE_BYTES)
-        throw new QdfsError("STORAGE_FULL", "the disk has no room for the index of old versions");
+      this.#requireRoom();
       const changed = this.#sizes ? [...hints].filter(([key]) => key.startsWith(KEY.file)) : [];
       const growth = changed.map(([key, text]) => ({ key, bytes: oldBytesIn(text) - oldBytesIn(store.hint(key)) }));
       await replica.write({ hints: [...hints.set(KEY.state, `${through},${inlineBytes}`)] });
@@ -259,10 +283,10 @@ export function positionOf({ atMs, path }: Pick<Replaced, "atMs" | "path">): str
   return `${Math.min(Math.max(0, atMs), 10 ** TIME_DIGITS - 1)}`.padStart(TIME_DIGITS, "0") + path;
 }
 
-/** The size of the old versions in a file's hint. Release 0.8.0 records none for chunked ones, so each counts as 1 MiB. */
+/** The size of the old versions in a file's hint. */
 function oldBytesIn(text: string | undefined): number {
-  const [[inlineBytes = 0] = [], chunked = [], , [chunkedBytes] = []] = (text ?? "").split(" ").map(numbersIn);
-  return inlineBytes + (chunkedBytes ?? chunked.length * MIB);
+  const [[inlineBytes = 0] = [], , , [chunkedBytes = 0] = []] = (text ?? "").split(" ").map(numbersIn);
+  return inlineBytes + chunkedBytes;
 }
 
 function addSize(sizes: Map<Path, number>, fileKey: string, bytes: number): void {

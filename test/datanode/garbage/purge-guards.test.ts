@@ -208,6 +208,19 @@ test("a purge finishes a key that is being written, and leaves the version that 
   expect(await versions("/b/f")).toEqual([Array.from({ length: MANY + 1 }, (_, at) => 2 * MANY - at)]);
 });
 
+test("the coordinator leaves a version that is current again, whatever its caller's condition says", async () => {
+  const { client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  const [current] = await until(client.versions("/b/f"));
+  const { discardOld } = Coordinator.prototype;
+  using discard = spyOn(Coordinator.prototype, "discardOld").mockImplementationOnce(function (path, _old, budgetMs) {
+    return discardOld.call(this, path, current, budgetMs, () => true);
+  });
+  await until(client.purge("/", { ...ALL, versioned: ["/b"] }));
+  expect([await discard.mock.results[0].value, await versions("/b/f")]).toEqual(["not-due", [[MANY, 1]]]);
+});
+
 test("a purge leaves an archived version that is current again", async () => {
   const { client, until, put, set, versions } = await collectingCluster();
   await until(set("/b", VERSIONED));
@@ -238,4 +251,17 @@ test("the archived versions of a deleted file stay unless the trash is emptied",
   await until(putAndDelete("/b/f", MANY));
   await until(client.purge("/", { versions: true, versioned: ["/b"] }));
   expect((await versions("/b/f"))[0]).toHaveLength(MANY + 1);
+});
+
+test("a purge leaves an archived version that becomes current and is then deleted", async () => {
+  const { client, until, put, set, versions } = await collectingCluster();
+  await until(set("/b", VERSIONED));
+  await until(put("/b/f", MANY));
+  using _ = interrupt(Coordinator, "discardOld", async () => {
+    for (const { version, operation } of (await client.versions("/b/f")).slice(0, -1))
+      await client.removeVersion("/b/f", { version, random: operation.random });
+    await client.remove("/b/f");
+  });
+  await until(client.purge("/", { versions: true, versioned: ["/b"] }));
+  expect(await versions("/b/f")).toEqual([[MANY + 1, 1]]);
 });

@@ -1,9 +1,11 @@
 /** Automatic purging on a disk that other programs and several buckets share (P60). */
 import { expect, spyOn, test } from "bun:test";
+import { configurationOf, partitionOf, replicasOf } from "../../../src/core/cluster/map/map.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
 import { WriteCredit } from "../../../src/datanode/garbage/write-credit.ts";
 import * as diskUsage from "../../../src/datanode/health/disk-usage.ts";
+import { Replica } from "../../../src/datanode/replica/replica.ts";
 import { collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 
 const FILE_BYTES = newChunk().length;
@@ -98,9 +100,9 @@ test("small files push old data out, too", async () => {
   expect((await purgedOf(paths))[0]).toBe(paths[0]);
 });
 
-test("restoring small files does not push out the rest of a deletion", async () => {
+test.each([10, 1])("restoring small files does not push out the rest of a deletion (%d versions)", async (keepVersions) => {
   using _ = sharedDisk(0.85);
-  const { client, until, trash, remove, purgedOf } = await start();
+  const { client, until, trash, remove, purgedOf } = await start({ keepVersions });
   const content = new Uint8Array(client.map.policy.inlineLimitBytes);
   const small = namesIn("b/small", FILE_BYTES / content.length);
   for (const path of small) await until(client.put(path, content));
@@ -177,4 +179,36 @@ test("an idle, low disk sleeps until something is deleted", async () => {
   expect(scan).not.toHaveBeenCalled();
   await remove(["/b/999"]);
   expect(await purgedOf(["/b/999"])).toHaveLength(1);
+});
+
+test("the trash that release 0.8.0 has indexed counts with its true size", async () => {
+  const { cluster, trash, run, fill, purgedOf } = await start({ keepFreePercent: 0 });
+  const { write } = Replica.prototype;
+  const oldRelease = spyOn(Replica.prototype, "write").mockImplementation(function (writes) {
+    const hints = writes.hints?.map(([key, text]) => [key, key.startsWith("trash file ") ? text?.replace(/ \d+$/, "") : text]);
+    return write.call(this, hints ? { ...writes, hints } : writes);
+  });
+  await trash(["/photos/one"]);
+  await run("trash-index");
+  oldRelease.mockRestore();
+  expect(cluster.disk(1).store.hint("trash file /photos/one").split(" ")).toHaveLength(3);
+  cluster.crash(1);
+  cluster.restart(1);
+  await trash(namesIn("cache", 40));
+  fill();
+  expect(await purgedOf(["/photos/one", "/cache/999"])).toEqual(["/cache/999"]);
+});
+
+test("an idle, low disk soon notices a deletion whose head is at another DataNode", async () => {
+  const { cluster, client, write, remove, skip, fill, purgedOf } = await start({ nodes: 2, partitions: 8 });
+  const { map } = client;
+  const paths = namesIn("b", 24).filter((path) => !replicasOf(configurationOf(map, partitionOf(map, path))).includes(1));
+  await write(paths);
+  expect(cluster.disk(1).store.copyBytes()).toBeGreaterThan(0);
+  fill();
+  skip(MINUTE_MS);
+  skip(5 * HOUR_MS);
+  await remove(paths);
+  skip(15 * MINUTE_MS);
+  expect(await purgedOf(paths)).not.toEqual([]);
 });

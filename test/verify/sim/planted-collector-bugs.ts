@@ -150,12 +150,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a rule discards a marker that hides an archive", "&& newestArchived(head) === 0", "", "archived"],
     ["a rule discards markers outside its prefix", "&& key.startsWith(rule.prefix)", "", "prefix"],
     ["any rule discards markers", "rule.expireMarkers &&", "", "young"],
-    [
-      "a rule discards a version that was current a moment ago",
-      "holds(newest, next) || holds(newest, head.current)",
-      "true",
-      "replaced again",
-    ],
+    ["a rule discards a version that was current a moment ago", "hasStayedOld(version, seen, newest)", "true", "replaced again"],
     ["a rule does not wait for --keep", "clusterTime.passedMs(untilMs - keepMs) < untilMs", "false", "whole time"],
     ["the end of --keep ignores the retention", "index >= keptCount", "true", "retention"],
     [

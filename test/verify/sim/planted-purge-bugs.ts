@@ -26,6 +26,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a dry run removes parts", "this.#scope.dryRun || !isLive(head)", "!isLive(head)", "dry run"],
     ["a dry run collects chunks", "if (dryRun) return;", "", "dry run"],
     ["a purge takes the archive of any file", "!covers(scopeFor(head), head) ||", "", "archived versions"],
+    ["a purge takes a version that was current a moment ago", "hasStayedOld(version, head, newest) &&", "", "then deleted"],
     ["a purge takes young archived versions", "version.writtenAtMs > this.#scope.beforeMs", "false", "archived versions"],
     [
       "a purge takes the archive of a re-created file",
