@@ -165,6 +165,13 @@ export class SuperNode implements SuperNodeCalls {
     this.#parts.lists.start();
     this.#voting.start();
     if (leader === undefined) void this.#sendFlags();
+    else this.#warnOfUnusedKeepFree(this.map);
+  }
+
+  #warnOfUnusedKeepFree({ policy }: ClusterMap): void {
+    const { runtime, retention } = this.#given;
+    if (retention?.keepFreePercent && !policy.autoPurge)
+      runtime.log.warn("--keep-free has no effect while automatic purging is off. `--auto-purge on` turns it on");
   }
 
   #atAddress(map: ClusterMap, address: string): ClusterMap {
@@ -189,6 +196,7 @@ export class SuperNode implements SuperNodeCalls {
         runtime.log.warn(
           "--auto-purge has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",
         );
+      this.#warnOfUnusedKeepFree(map);
       if (retention.keepFreePercent && !map.policy.keepFreePercent)
         runtime.log.warn(
           "--keep-free has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",

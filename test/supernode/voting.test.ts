@@ -298,6 +298,17 @@ describe("taking over", () => {
     expect([events.slice(0, before.length), events[before.length].kind]).toEqual([before, "supernode-leads"]);
     expect([second.events.find(all), third.events.find(all), policyAt(next).keepVersions]).toEqual([events, events, 7]);
   });
+
+  test.each([1, 3])("one of %d members warns of --keep-free only while automatic purging is off", async (count) => {
+    const cluster = await MembersCluster.of(count);
+    const member = cluster.members.at(-1);
+    for (const autoPurge of [undefined, true, undefined]) {
+      cluster.kill(member);
+      await cluster.start(member, { retention: { keepFreePercent: 30, autoPurge } });
+      cluster.runtime.advance(1_500);
+      expect(cluster.runtime.lines.filter((line) => line.includes("--keep-free has no effect"))).toHaveLength(1);
+    }
+  });
 });
 
 describe("removing", () => {
