@@ -210,6 +210,8 @@ export interface BucketTrash {
   readonly oldBytes: number;
   /** The old data is large, comes from churn, and no setting of the bucket needs it. */
   readonly isWasteful: boolean;
+  /** It may be wasteful, but only a few buckets with more old data were sampled. */
+  readonly isUnchecked: boolean;
 }
 
 export interface KeepingBucket {

@@ -16,7 +16,13 @@ const BUCKETS_NAMED = 3;
 
 export function trashFindings(observations: Observations): readonly DoctorFinding[] {
   const rewrites = observations.status?.nodes.flatMap(rewriteFinding) ?? [];
-  return [...reachFinding(observations), ...churnFindings(observations), ...offerFinding(observations), ...rewrites];
+  return [
+    ...reachFinding(observations),
+    ...churnFindings(observations),
+    ...uncheckedFinding(observations),
+    ...offerFinding(observations),
+    ...rewrites,
+  ];
 }
 
 /** Whether automatic purging is off while a disk is full or filling up. Only then is `purgeableBytes` needed. */
@@ -38,6 +44,14 @@ function churnFindings({ bucketTrash = [] }: Observations): readonly DoctorFindi
     );
 }
 
+function uncheckedFinding({ bucketTrash = [] }: Observations): readonly DoctorFinding[] {
+  const examples = bucketTrash.filter(({ isUnchecked }) => isUnchecked).map(formatOldData);
+  if (examples.length === 0) return [];
+  const what = "many buckets have much more old data than current data, and only the largest were checked for the cause";
+  const fix = ["qdfs du --reclaimable   # lists the old data of each bucket"];
+  return [finding("bucket-churn-unchecked", "note", what, { count: examples.length, examples, fix })];
+}
+
 function formatOldData({ bucket, oldBytes, currentBytes }: BucketTrash): string {
   return `the bucket ${bucket} has ${formatSize(oldBytes)} of deleted files and old versions beside ${formatSize(currentBytes)} of current files`;
 }
@@ -50,8 +64,11 @@ function reachFinding({ map, status, bucketTrash = [] }: Observations): readonly
   const reachMs = status?.garbage?.trashReachMs;
   if (!reachMs) return [];
   const largest = bucketTrash.slice(0, BUCKETS_NAMED);
+  const keepFreePercent = map.policy.autoPurge && map.policy.keepFreePercent;
+  const purgeLater = `qdfs ${serverCommandOf(map)} --keep-free 0   # restart with this flag if other programs do not need ${keepFreePercent} % of the disk free`;
   const fix = [
     ...largest.filter(({ isWasteful }) => isWasteful).map(trashOff),
+    ...(keepFreePercent ? [purgeLater] : []),
     ...moreRoom(map),
     "qdfs bucket set BUCKET --versions on   # the versions that S3 lists are never purged to make room",
   ];

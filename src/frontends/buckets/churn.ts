@@ -27,6 +27,8 @@ interface Lifetime {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly sizeBytes: number;
+  /** Copies of a version have the same value: its chunks, or the checksum of a file that has none. */
+  readonly content: string;
 }
 
 export async function hasChurn(client: Client, path: Path, listedMax: number = LISTED_MAX): Promise<boolean> {
@@ -54,10 +56,10 @@ async function sampleOf(
   listedMax: number,
   hasOldData: (entry: ListEntry) => boolean,
 ): Promise<readonly Lifetime[]> {
-  const files: { path: Path; weight: number }[] = [];
+  const files: (ListEntry & { weight: number })[] = [];
   let listed = 0;
   for await (const entry of listing) {
-    if (!entry.directory && hasOldData(entry)) files.push({ path: entry.path, weight: entry.sizeBytes + 1 });
+    if (!entry.directory && hasOldData(entry)) files.push({ ...entry, weight: entry.sizeBytes + 1 });
     if (++listed === listedMax) break;
   }
   const step = sumBy(files, ({ weight }) => weight) / SAMPLES;
@@ -68,25 +70,44 @@ async function sampleOf(
     return Math.floor(position / step) > before;
   });
   const found: Lifetime[] = [];
-  await forEachConcurrently(picked, FILES_AT_ONCE, async ({ path, weight }) => {
-    try {
-      found.push(...lifetimesOf(await client.versions(path), Math.max(1, step / weight)));
-    } catch (error) {
-      if (codeOf(error) !== "NOT_FOUND") throw error;
-    }
+  const byTime = files.toSorted((a, b) => a.writtenAtMs - b.writtenAtMs);
+  await forEachConcurrently(picked, FILES_AT_ONCE, async ({ path, weight, sizeBytes, checksum }) => {
+    const own = await lifetimesAt(client, path);
+    const alike = byTime.filter((other) => other.sizeBytes === sizeBytes && other.checksum === checksum && other.path !== path);
+    const known = [...own];
+    for (const other of new Set([...alike.slice(0, 1), ...alike.slice(-1)]))
+      known.push(...(await lifetimesAt(client, other.path)));
+    found.push(...own.map((one) => ({ ...withCopies(one, known), sizeBytes: one.sizeBytes * Math.max(1, step / weight) })));
   });
   return found;
 }
 
+/** A rename over S3 and a restore both make a copy. They replace no data, so content lasts from its first copy to its last. */
+function withCopies(lifetime: Lifetime, known: readonly Lifetime[]): Lifetime {
+  const copies = known.filter(({ content }) => content === lifetime.content);
+  const fromMs = Math.min(...copies.map((copy) => copy.fromMs));
+  return { ...lifetime, fromMs, untilMs: Math.max(...copies.map((copy) => copy.untilMs)) };
+}
+
+async function lifetimesAt(client: Client, path: Path): Promise<readonly Lifetime[]> {
+  try {
+    return lifetimesOf(await client.versions(path));
+  } catch (error) {
+    if (codeOf(error) !== "NOT_FOUND") throw error;
+    return [];
+  }
+}
+
 /** A deletion takes a file with all its versions, so these last until the deletion. Others last until they were replaced. */
-function lifetimesOf(versions: readonly Version[], scale: number): readonly Lifetime[] {
+function lifetimesOf(versions: readonly Version[]): readonly Lifetime[] {
   const found: Lifetime[] = [];
   let deletedMs: number | undefined;
   let replacedMs: number | undefined;
-  for (const { tombstone, writtenAtMs, sizeBytes } of versions.toSorted((a, b) => b.version - a.version)) {
+  for (const { tombstone, writtenAtMs, sizeBytes, extents, checksum } of versions.toSorted((a, b) => b.version - a.version)) {
     const untilMs = deletedMs ?? replacedMs;
+    const content = extents.map(({ upload }) => upload).join() || checksum;
     if (tombstone) deletedMs = writtenAtMs;
-    else if (untilMs !== undefined) found.push({ fromMs: writtenAtMs, untilMs, sizeBytes: scale * sizeBytes });
+    else if (untilMs !== undefined) found.push({ fromMs: writtenAtMs, untilMs, sizeBytes, content });
     replacedMs = writtenAtMs;
   }
   return found;

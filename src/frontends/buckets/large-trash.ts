@@ -28,16 +28,15 @@ export async function trashOfBuckets(
     const mirrors = new Mirrors(client, runtime);
     const found: BucketTrash[] = [];
     let examined = 0;
-    for (const sizes of (await oldDataOf(client, [...settings.keys()])).buckets) {
+    for (const sizes of (await oldDataOf(client, [...settings.keys()], settings.size)).buckets) {
       const { name, currentBytes } = sizes;
       const oldBytes = oldBytesOf(sizes);
+      const isLarge = oldBytes >= Math.max(largeBytes, TURNOVERS_MIN * currentBytes);
+      const isSuspect = isLarge && mayDropTrash(settings.get(name), client.timeMs());
+      const isUnchecked = isSuspect && examined++ >= DOCTOR_EXAMPLES_MAX;
       const isWasteful =
-        oldBytes >= Math.max(largeBytes, TURNOVERS_MIN * currentBytes) &&
-        mayDropTrash(settings.get(name), client.timeMs()) &&
-        examined++ < DOCTOR_EXAMPLES_MAX &&
-        (await mirrors.state(name)) === undefined &&
-        (await hasChurn(client, `/${name}`));
-      found.push({ bucket: name, currentBytes, oldBytes, isWasteful });
+        isSuspect && !isUnchecked && (await mirrors.state(name)) === undefined && (await hasChurn(client, `/${name}`));
+      found.push({ bucket: name, currentBytes, oldBytes, isWasteful, isUnchecked });
     }
     return found;
   } catch (error) {

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { retentionOf, withKeepFreeDefault } from "../../../src/cli/flags/retention-flags.ts";
 import { withRetention } from "../../../src/core/cluster/retention/retention.ts";
 import { keepFreeFindings } from "../../../src/core/doctor/keep-free.ts";
+import { trashFindings } from "../../../src/core/doctor/trash.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { observationsOf } from "./fakes.ts";
 
@@ -24,3 +25,13 @@ test("only a new store with automatic purging gets --keep-free by default", () =
   for (const keepFree of ["91", "20GiB", "0.2", "", "-1"]) expect(() => ofNew({ keepFree })).toThrow("takes a percentage");
   expect(withRetention(observationsOf({}).map.policy, retentionOf({ autoPurge: "on" })).keepFreePercent).toBe(0);
 });
+
+test.each([0, 20])(
+  "with --keep-free %d, the note about a shortened trash names the flag only if it is in use",
+  (keepFreePercent) => {
+    const healthy = observationsOf();
+    const map = { ...healthy.map, policy: { ...healthy.map.policy, autoPurge: true, keepFreePercent } };
+    const [{ fix }] = trashFindings({ ...healthy, map, status: { ...healthy.status, garbage: { trashReachMs: 60_000 } } });
+    expect(fix.join().includes("--keep-free 0")).toBe(keepFreePercent > 0);
+  },
+);

@@ -142,6 +142,17 @@ test("a command for files says that it was given a directory, and what to do wit
   for (const command of ["ls", "du"]) await cluster.ok([command, "/empty"]);
 });
 
+test("du --reclaimable lists the old data of each bucket, but only for the root", async () => {
+  for (const sizeBytes of [900, 2]) await putText(cluster, "/busy/replaced", "x".repeat(sizeBytes));
+  await putText(cluster, "/busy/deleted", "x".repeat(800));
+  await cluster.ok(["rm", "/busy/deleted"]);
+  const [{ buckets, bucketsComplete }] = await cluster.rows(["du", "--reclaimable"]);
+  expect(buckets).toContainEqual({ name: "busy", currentBytes: 2, oldVersionBytes: 900, trashBytes: 800, movedBytes: 0 });
+  expect(bucketsComplete).toBe(true);
+  expect(String((await cluster.ok(["du", "--reclaimable"])).stdout)).toMatch(/^\/busy +2 B +900 B +800 B$/m);
+  expect((await cluster.rows(["du", "--reclaimable", "/busy"]))[0]).not.toHaveProperty("buckets");
+});
+
 test("PATH@3 is version 3 of PATH, and only without one the file of that very name", async () => {
   await putText(cluster, "/report@2", "named so");
   expect(await textOf(cluster, "/report@2")).toBe("named so");

@@ -14,7 +14,8 @@ async function openStore() {
   const site = await openSite();
   const { client, runtime, buckets, until, wait } = site;
   await until(buckets.create("app", "test"));
-  const put = (path, sizeBytes = 100) => until(client.put(path, Buffer.alloc(sizeBytes))).then(() => wait(100));
+  let puts = 0;
+  const put = (path, sizeBytes = 100) => until(client.put(path, Buffer.alloc(sizeBytes, `${puts++},`))).then(() => wait(100));
   const remove = (path) => until(client.remove(path)).then(() => wait(100));
   const names = (prefix, count) => Array.from({ length: count }, (_, index) => `/app/${prefix}${100 + index}`);
   return {
@@ -94,6 +95,41 @@ test("churn at the beginning of a large bucket does not hide a mass deletion fur
   expect(await until(hasChurn(client, "/app", 8))).toBe(true);
   await removePhotos();
   expect(await until(hasChurn(client, "/app", 8))).toBe(false);
+});
+
+test.each([100, 70_000])(
+  "files of %d bytes that were renamed as over S3, and then all deleted, are no churn",
+  async (sizeBytes) => {
+    const { client, until, put, remove } = await openStore();
+    for (let file = 0; file < 13; file += 1) await put(`/app/0/${file}`, sizeBytes);
+    for (let folder = 0; folder <= 5; folder += 1) {
+      for (let file = 0; file < 13; file += 1) {
+        if (folder < 5) await until(client.copy(`/app/${folder}/${file}`, `/app/${folder + 1}/${file}`));
+        await remove(`/app/${folder}/${file}`);
+      }
+    }
+    expect(await until(hasChurn(client, "/app"))).toBe(false);
+  },
+);
+
+test("uploading the same large content again and again is churn, also under a temporary name", async () => {
+  const { client, until, remove } = await openStore();
+  for (let file = 0; file < 12; file += 1) {
+    await until(client.put(`/app/${file}.tmp`, Buffer.alloc(70_000, 1)));
+    await until(client.copy(`/app/${file}.tmp`, `/app/${file}`));
+    await remove(`/app/${file}.tmp`).then(() => remove(`/app/${file}`));
+  }
+  expect(await until(hasChurn(client, "/app"))).toBe(true);
+});
+
+test("the doctor names the buckets that it has not sampled", async () => {
+  const { buckets, until, put, remove, findings } = await openStore();
+  for (let index = 0; index < 11; index += 1) {
+    await until(buckets.create(`app${index}`, "test"));
+    await put(`/app${index}/file`, LARGE_BYTES + index).then(() => remove(`/app${index}/file`));
+  }
+  const examples = [expect.stringContaining("the bucket app0 has")];
+  expect(await findings()).toMatchObject([{ kind: "bucket-churn-unchecked", count: 1, examples }]);
 });
 
 async function inOrder(...steps) {
