@@ -125,7 +125,7 @@ export class ChunkRepair {
         return true;
       }
       // A damaged database may have lost only the rows of an intact file.
-      if (store.rowsOfChunk(chunk).length === 0 && (await chunks.readCopy(row)) !== undefined)
+      if (store.rowsOfChunk(chunk, 1).length === 0 && (await chunks.readCopy(row)) !== undefined)
         await this.#onUnindexed(chunk).catch(ignoreFailure);
       if (!chunks.bad.has(chunk)) return true;
       if (await this.#unfetched.report({ row, isLost: bytes === "lost", isRetry: tries > 0 })) {
