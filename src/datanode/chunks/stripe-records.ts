@@ -5,6 +5,7 @@
  * chunk. So a shard for which a holder has vouched stays until the stripe that names it is on disk. An attempt writes nothing if
  * the chunk's rows or its copy have changed meanwhile, or if this node has joined the chunk's partition anew.
  */
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkFiles, NodeStore, NodeWrites, StripeRow } from "../../core/datanode-ports.ts";
@@ -14,6 +15,8 @@ import { isDamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Holders } from "./shard-holders.ts";
+
+const CONFIRMATIONS_IN_FLIGHT = 16;
 
 export interface StripeRecordsParts {
   readonly store: NodeStore;
@@ -136,15 +139,20 @@ export class StripeRecords {
    * Answers a holder that asks which of its shards this replica needs (P42). It reads between two commits, because a crash could
    * undo a commit that is being flushed.
    */
-  needed({ holder, shards, configurations }: Needs): Promise<Needed> {
+  async needed({ holder, shards, configurations }: Needs): Promise<Needed> {
     const { maps, replica } = this.#parts;
-    return replica.readBetweenCommits(() => {
+    const doubted = shards.filter((shard) => this.#holdersOf(shard).length === 0 && this.#mayHaveLost(shard));
+    const duplicates = await this.#duplicatesAmong(doubted);
+    return await replica.readBetweenCommits(() => {
       let unsure = false;
       const unneeded = shards.flatMap((shard, index) => {
         const chunk = chunkOfShard(shard);
         const holders = this.#holdersOf(shard);
         if (holders.includes(holder)) return [];
-        if (holders.length === 0 && this.#mayHaveLost(shard)) return [];
+        if (holders.length === 0 && !duplicates.has(shard) && this.#mayHaveLost(shard)) {
+          unsure ||= this.of(chunk) !== undefined; // its holders may confirm the stripe later
+          return [];
+        }
         const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
         // An unassigned shard is kept wherever it is, because its holder may only have been unreachable. No hint is sent when
         // that ends.
@@ -167,6 +175,17 @@ export class StripeRecords {
     if (replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))).length > 1) return false;
     if (store.rowsOfChunk(chunk, 1).length === 0 || files.blob(chunk) !== undefined) return false;
     return this.of(chunk)?.stripe.checksums.includes(checksumOfShard(shard)) ?? true;
+  }
+
+  /** Returns the shards that belong to another stripe, because the recorded stripe of their chunk leads to existing shards. */
+  async #duplicatesAmong(shards: readonly ShardName[]): Promise<ReadonlySet<ShardName>> {
+    const duplicates = new Set<ShardName>();
+    await forEachConcurrently(shards, CONFIRMATIONS_IN_FLIGHT, async (shard) => {
+      const row = this.of(chunkOfShard(shard));
+      const answers = row && (await this.#parts.holders.vouchAll(row.chunk, row.stripe, row.stripe.holders));
+      if (answers?.includes("held")) duplicates.add(shard);
+    });
+    return duplicates;
   }
 
   /** The DataNodes that the stripe names for this shard. Shards with equal bytes have the same name, so there may be several. */

@@ -178,6 +178,21 @@ test.each(["lost", "renamed", "hidden with its chunk"])("shards stay if the only
   expect(names()).toHaveLength(3);
 });
 
+test("the shards of an abandoned stripe go, although the only recorded stripe has the same bytes", async () => {
+  const { cluster, client, run, skip, until } = await start({ nodes: 3 });
+  const names = () => [1, 2, 3].flatMap((node) => cluster.disk(node).files.names());
+  await until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+  expect(cluster.runtime.advanceUntil(() => names().every(isShardName), 90_000)).toBe(true);
+  const needed = names();
+  const bytes = await until(cluster.disk(1).files.read(needed[0]));
+  const abandoned = needed[0].replace(/[0-9a-f]{32}/, "0".repeat(32));
+  await until(cluster.member(1).node.stripes.shards.put(abandoned, once(bytes), false));
+  expect(names()).toContain(abandoned);
+  skip(HOUR_MS);
+  await run("shard-collector");
+  expect(names()).toEqual(needed);
+});
+
 test("a drain does not leave behind the chunks that a damaged index hides", async () => {
   const { cluster, damage, isIntact, until } = await start({ nodes: 2 });
   const replicas = () => cluster.map.partitions[0].sets.flatMap(({ nodes }) => nodes);

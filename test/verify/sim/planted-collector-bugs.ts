@@ -126,7 +126,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["P66: a search needs no quorum", "reaches(one, this.#need, answering)", "true", "read quorum"],
   ]),
   ...disabledGuards("src/datanode/chunks/stripe-records.ts", "test/datanode/garbage/damaged-database.test.ts", [
-    ["P66: shards go with a damaged stripe", "&& this.#mayHaveLost(shard)", "&& false", "shards stay"],
+    ["P66: shards go with a damaged stripe", "&& !duplicates.has(shard)", "&& false", "shards stay"],
     ["P66: a damaged index gives up shards", 'isDamaged(this.#parts.store, "chunks")', "false", "hidden with"],
   ]),
   ...disabledGuards("src/datanode/migration/inventory-service.ts", "test/datanode/garbage/damaged-database.test.ts", [
