@@ -31,6 +31,8 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "versions from a period of versioning are purged like hidden ones",
     1,
     edit("exemptions", "(version) => !isKept(", "(version) => version.version > 0 || !isKept("),
+    edit("trash-index", "version.tombstone || isKept(versioned, version.writtenAtMs)", "version.tombstone"),
+    edit("trash-index", "else if (!isKept(periods, version.writtenAtMs))", "else"),
   ),
   bug(
     "locked-version-purged",

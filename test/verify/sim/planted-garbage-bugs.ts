@@ -68,7 +68,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_056,
+    seed: 50_093,
   },
   {
     name: "kept-versions-collected",
