@@ -252,9 +252,26 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return true;
   }
 
+  /**
+   * Takes a bad copy back if it failed its check only because the checksum in its index row is damaged. `named` comes from the
+   * owner's head. A client may have written a wrong checksum there, so the row is corrected only if the bytes agree with it.
+   */
+  async recheckAgainstHead(named: ChunkRow): Promise<void> {
+    const { replica, store } = this.#parts;
+    const differs = (): boolean => (rowOfOwner(store, named)?.checksum ?? named.checksum) !== named.checksum;
+    if (!differs() || !this.#canRecheck(named.chunk)) return;
+    if ((await this.#checks.recheck(named.chunk, named.checksum, 0)).kind !== "intact") return;
+    await replica.write(() => ({ chunks: differs() ? [named] : [] }));
+    await this.recheck(named.chunk);
+  }
+
+  #canRecheck(chunk: ChunkId): boolean {
+    return !this.#arriving.has(chunk) && !this.#leaving.has(chunk) && this.hasCopy(chunk);
+  }
+
   /** The row of a needed bad copy, if the index says that its bytes were stored here, and nothing else is changing its file. */
   #rowToRecheck(chunk: ChunkId): ChunkRow | undefined {
-    if (this.#arriving.has(chunk) || this.#leaving.has(chunk) || !this.hasCopy(chunk)) return undefined;
+    if (!this.#canRecheck(chunk)) return undefined;
     const row = this.bad.neededRow(chunk);
     return row && findRow(this.#parts.store, chunk, ({ checksum }) => checksum === row.checksum) ? row : undefined;
   }

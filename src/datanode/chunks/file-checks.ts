@@ -28,9 +28,9 @@ export class FileChecks {
   readonly #parts: FileChecksParts;
   /** The last error of each unreadable file. */
   readonly #readErrors = new Map<ChunkId, string>();
-  /** Readers cause rechecks, which read whole files. So they run one at a time, and those of one file are shared. */
+  /** Readers cause rechecks, which read whole files. So they run one at a time, and identical ones are shared. */
   readonly #turn = new Semaphore(1);
-  readonly #rechecks = new Map<ChunkId, Promise<Verdict>>();
+  readonly #rechecks = new Map<string, Promise<Verdict>>();
 
   constructor(parts: FileChecksParts) {
     this.#parts = parts;
@@ -62,8 +62,9 @@ export class FileChecks {
         .reinstate(name, checksum)
         .then((isBack) => (isBack ? this.read(name, checksum) : verdict), verdictOn);
     };
-    const running = this.#rechecks.get(name) ?? this.#turn.run(judge).finally(() => this.#rechecks.delete(name));
-    this.#rechecks.set(name, running);
+    const key = `${name} ${checksum}`;
+    const running = this.#rechecks.get(key) ?? this.#turn.run(judge).finally(() => this.#rechecks.delete(key));
+    this.#rechecks.set(key, running);
     return running;
   }
 

@@ -14,6 +14,7 @@
  * The search runs after each start, and once a day.
  */
 
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
@@ -49,6 +50,7 @@ export class StrayCollector {
   readonly #parts: StrayCollectorParts;
   readonly worker: Worker;
   readonly #listing: RateLimit;
+  readonly #adoption = new Semaphore(1);
   #suspects: readonly ChunkId[] = [];
   /** When the suspects were found (monotonic). */
   #listedMs = Number.NEGATIVE_INFINITY;
@@ -66,9 +68,19 @@ export class StrayCollector {
     parts.chunkRepair.onUnindexed((chunk) => this.adoptNow(chunk));
   }
 
-  /** Restores the rows of all owners of a chunk without waiting for a round. @throws QdfsError if they are not known for sure */
-  async adoptNow(chunk: ChunkId): Promise<void> {
-    for (const rows of (await this.#ownersOf(new Set([chunk]))).values()) await this.#parts.chunkRepair.adopt([...rows.values()]);
+  /**
+   * Restores the rows of all owners of a chunk without waiting for a round. A bad sector takes the rows of many chunks, and a
+   * search reads all heads, so the other stray chunks are looked up in the same search.
+   * @throws QdfsError if the owners are not known for sure
+   */
+  adoptNow(chunk: ChunkId): Promise<void> {
+    return this.#adoption.run(async () => {
+      if (!this.#isStray(chunk)) return;
+      requireUndamaged(this.#parts.store);
+      if (!this.#suspects.includes(chunk)) await this.#list();
+      const wanted = new Set([chunk, ...this.#suspects.filter((name) => !isShardName(name))]);
+      for (const rows of (await this.#ownersOf(wanted)).values()) await this.#parts.chunkRepair.adopt([...rows.values()]);
+    });
   }
 
   /** Answers the collectors of any DataNode. @throws as searchHeads */

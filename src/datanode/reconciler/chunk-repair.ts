@@ -304,7 +304,7 @@ export class ChunkRepair {
     if (chunks.bad.has(chunk)) {
       // Register this file as an owner, so that the repair also adds its index row.
       chunks.bad.add(wanted, "it is damaged or missing", { isExpected: this.#queue.has(chunk) || !chunks.bad.isDamaged(chunk) });
-      return;
+      return await chunks.recheckAgainstHead(wanted);
     }
     const row = chunks.rowOf(wanted);
     if (row === undefined) {

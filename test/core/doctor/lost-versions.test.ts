@@ -1,8 +1,9 @@
 /** When every copy of a version is damaged, the commands that the doctor prints end the alarm. */
 
-import { beforeAll, expect, test } from "bun:test";
+import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
 import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
@@ -83,4 +84,57 @@ test("the scrub takes back the only copy of a chunk whose index rows are lost, f
   expect(store.chunksAfter("", 99)).toEqual(rows);
   expect(await problems()).toEqual([]);
   expect(Buffer.from((await cluster.until(client.read("/f"))).bytes)).toEqual(Buffer.from(someBytes(4096, 1)));
+});
+
+test("the chunks of many files whose index rows are lost cost one search of the heads", async () => {
+  const { cluster, client, problems } = await start(1, "large");
+  const { store } = cluster.disk(1);
+  for (let file = 0; file < 8; file += 1) await cluster.until(client.put(`/${file}`, someBytes(4096, file + 2)));
+  cluster.runtime.advance(500);
+  const rows = store.chunksAfter("", 99);
+  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: rows }));
+  using searches = spyOn(OwnerSearch.prototype, "rowsFor");
+  cluster.member(1).node.repairs.scrub.force();
+  cluster.runtime.advance(15_000);
+  expect(store.chunksAfter("", 99)).toEqual(rows);
+  expect(await problems()).toEqual([]);
+  expect(searches).toHaveBeenCalledTimes(1);
+});
+
+test.each([
+  ["checksum", "scrub"],
+  ["checksum", "reader"],
+  ["checksum", "reader before a restart"],
+  ["size", "scrub"],
+  ["size", "reader"],
+])("a damaged %s in the index row of the only copy is corrected, if it is first met by a %s", async (column, finder) => {
+  const { cluster, client, problems } = await start(1, "large");
+  const { store } = cluster.disk(1);
+  const rows = store.chunksAfter("", 99);
+  const [row] = rows;
+  const checksum = row.checksum.replace(/.$/, (digit) => (digit === "0" ? "1" : "0"));
+  const damaged = column === "size" ? { ...row, sizeBytes: row.sizeBytes ^ 1 } : { ...row, checksum };
+  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [damaged], droppedChunks: [] }));
+  if (finder !== "scrub") await cluster.until(cluster.member(1).node.chunks.reportChunk(row.chunk));
+  if (finder.endsWith("restart")) {
+    cluster.crash(1);
+    cluster.restart(1);
+  }
+  cluster.runtime.advance(15_000);
+  cluster.member(1).node.repairs.scrub.force();
+  cluster.runtime.advance(15_000);
+  expect(store.chunksAfter("", 99)).toEqual(rows);
+  expect(await problems()).toEqual([]);
+  expect(Buffer.from((await cluster.until(client.read("/f"))).bytes)).toEqual(Buffer.from(someBytes(4096, 1)));
+});
+
+test("a head with a wrong checksum does not change the index row of a damaged copy", async () => {
+  const { cluster, damage } = await start(1, "large");
+  const { store } = cluster.disk(1);
+  const rows = store.chunksAfter("", 99);
+  const { chunks } = cluster.member(1).node;
+  damage(1);
+  await cluster.until(chunks.recheckAgainstHead({ ...rows[0], checksum: "0".repeat(rows[0].checksum.length) }));
+  expect(store.chunksAfter("", 99)).toEqual(rows);
+  expect(chunks.bad.has(rows[0].chunk)).toBe(true);
 });
