@@ -13,6 +13,8 @@ export interface OpenedObject {
   readonly storedHeaders?: Readonly<Record<string, string>>;
   /** The source checks the content itself, so the import does not compare it with the ETag. */
   readonly isVerified?: boolean;
+  /** If the ETag is not the MD5 of the content, that is no damage, and the copy gets an ETag that does not look like one. */
+  readonly mayHaveRandomEtag?: boolean;
 }
 
 export type SettingName = "versioning" | "object-lock" | "lifecycle" | "tagging";

@@ -12,6 +12,7 @@ import type { Item } from "./inventory.ts";
 import type { Pace } from "./pace.ts";
 import { etagOf, storedHeadersOf } from "./stored-object.ts";
 import { type Unsealing, unsealObject } from "./unseal.ts";
+import { mayBeRandomEtag } from "./verify-version.ts";
 import { readVoted } from "./vote.ts";
 import { keyAt } from "./walk.ts";
 import type { StoredContent } from "./xl-meta.ts";
@@ -79,7 +80,8 @@ export class DirectoryBucket implements SourceBucket {
     for (const name of Object.values(LOCK)) if (headers.get(name) === "") headers.delete(name);
     const body = isInMemory ? inlineContent(content) : this.#counted(blocksOf(directory, content));
     if (isInMemory) this.#parts.onRead?.(content.sizeBytes);
-    await work({ headers, etag, body, storedHeaders: storedHeadersOf(content), isVerified: true });
+    const mayHaveRandomEtag = mayBeRandomEtag(etag);
+    await work({ headers, etag, body, storedHeaders: storedHeadersOf(content), isVerified: true, mayHaveRandomEtag });
   }
 
   async *#counted(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

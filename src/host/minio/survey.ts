@@ -2,7 +2,6 @@
  * The check before anything is copied. The first pass reads all metadata, which is enough to know the space that is needed and
  * most obstacles. The second pass verifies the content that is in separate files.
  */
-import { createHash } from "node:crypto";
 import { renameSync } from "node:fs";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { checkedName } from "../../core/base/register-name.ts";
@@ -14,7 +13,7 @@ import { uncarriedSettings } from "../../frontends/s3/import/settings.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import { type BucketRecord, parseBucketRecord } from "./bucket-record.ts";
 import type { Services } from "./bucket-services.ts";
-import { blocksOf, requirePartFiles } from "./content.ts";
+import { requirePartFiles } from "./content.ts";
 import { bucketRecordPath, Fingerprint, lastRunOf, SERVER_CONFIG } from "./directory.ts";
 import type { Drives } from "./drives.ts";
 import { decryptedRecord } from "./encrypted-record.ts";
@@ -26,10 +25,11 @@ import { requireAllPools } from "./pools.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
 import { checkServerConfig } from "./server-config.ts";
 import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
-import { etagOf, recordIn, requireStorable, type StoredObject } from "./stored-object.ts";
-import { damaged, reasonOf, unsupported } from "./unreadable.ts";
+import { recordIn, requireStorable, type StoredObject } from "./stored-object.ts";
+import { reasonOf, unsupported } from "./unreadable.ts";
 import { hasEncryptedVersion, unsealObject } from "./unseal.ts";
 import { readUsers } from "./users.ts";
+import { verifyVersion } from "./verify-version.ts";
 import { isGone, readVoted, type VotedBucket, type VotedObject, votedBuckets } from "./vote.ts";
 import { keyAt, walkDrives, walkIfThere } from "./walk.ts";
 import type { StoredContent } from "./xl-meta.ts";
@@ -271,14 +271,6 @@ async function checkObject({ directory, versions }: StoredObject, isVersioned: b
   }
 }
 
-function hasMd5(content: StoredContent): boolean {
-  return /^[0-9a-f]{32}$/i.test(etagOf(content));
-}
-
-function requireEtag(content: StoredContent, md5: string): void {
-  if (hasMd5(content) && etagOf(content).toLowerCase() !== md5) throw damaged("its content does not match its ETag");
-}
-
 /** Verifies every block and MD5 of the content in separate files, and takes damaged objects out of the inventory. */
 export async function verifyContent(parts: SurveyParts, survey: Survey): Promise<Survey> {
   if (survey.unverified.versions === 0) return survey;
@@ -324,21 +316,4 @@ async function verifyBucket(parts: SurveyParts, bucket: SurveyedBucket, inventor
     if (batch.add(item).size === BATCH_ITEMS) await verifyBatch(batch);
   await verifyBatch(batch);
   return { ...rest, range: { startBytes, endBytes: inventory.flush() } };
-}
-
-async function verifyVersion(
-  { pace, progress }: { readonly pace: Pace; readonly progress?: MoveProgress },
-  directory: string,
-  content: StoredContent,
-): Promise<void> {
-  const md5 = hasMd5(content) ? createHash("md5") : undefined;
-  // Compressed and encrypted content has checksums of its own.
-  const checksParity = md5 === undefined && content.transform === undefined;
-  for await (const block of blocksOf(directory, content, { checksParity })) {
-    await pace.next();
-    md5?.update(block);
-    progress?.advance(0, block.length);
-  }
-  if (md5 !== undefined) requireEtag(content, md5.digest("hex"));
-  progress?.advance(1, 0);
 }

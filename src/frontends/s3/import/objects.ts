@@ -122,16 +122,17 @@ function isEtagMd5(headers: OpenedObject["headers"]): boolean {
 async function store(
   client: Client,
   path: Path,
-  { headers, etag, body, storedHeaders, isVerified }: OpenedObject,
+  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag }: OpenedObject,
   added: Readonly<Record<string, string>>,
   origin: RemoteObject | undefined,
   options: ObjectPutOptions,
 ): Promise<VersionId> {
   const { headers: kept = {}, ...attributes } = importedAttributes(headers);
-  const md5 = isVerified ? undefined : createHash("md5");
+  const md5 = isVerified && !mayHaveRandomEtag ? undefined : createHash("md5");
   const checkedEtag = (digest: string): string => {
     const isRight = !/^[0-9a-f]{32}$/i.test(etag) || digest === etag.toLowerCase();
-    if (!isRight && isEtagMd5(headers)) throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
+    if (!isRight && !mayHaveRandomEtag && isEtagMd5(headers))
+      throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
     return isRight ? etag || digest : inOnePart(etag);
   };
   const written = (): FileVersion["headers"] => {
