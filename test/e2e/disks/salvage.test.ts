@@ -1,7 +1,7 @@
 /** `qdfs salvage` between two starts of a real server. */
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LARGE_PAGE_BYTES as PAGE } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
@@ -107,5 +107,28 @@ test.if(LONG)("two damaged disks are salvaged with --accept-loss, and complete e
   expect((await salvage(first, ...flags)).lost).toContain("key-11");
   expect((await salvage(second, ...flags)).lost).toContain("key-31");
   await using server = await startServer(first, disks);
+  await expectAllBut(server, []);
+});
+
+test.if(LONG)("the copy of a crashed directory with a damaged log is salvaged before its first start", async () => {
+  const [original, copy] = [temporary(), join(temporary(), "copy")];
+  {
+    await using server = await startServer(original, []);
+    await fill(server);
+    await server.kill();
+  }
+  cpSync(original, copy, { recursive: true });
+  const path = join(copy, "dn1", "node.db-wal");
+  const log = readFileSync(path);
+  const at = log.indexOf(BODIES.get("key-31").subarray(0, 32));
+  expect(at).toBeGreaterThan(0);
+  writeFileSync(path, log.with(at, log[at] ^ 1));
+  const { exit, stderr, lost } = await salvage(copy, "--accept-lost-settings");
+  expect(exit, stderr).toBe(0);
+  expect(lost).toEqual(["key-31"]);
+  await using server = await startServer(copy, []);
+  // The record of the named object is intact, so it is still listed.
+  await expect(server.s3.getObject({ Bucket, Key: "key-31" })).rejects.toThrow();
+  await server.s3.putObject({ Bucket, Key: "key-31", Body: BODIES.get("key-31") });
   await expectAllBut(server, []);
 });
