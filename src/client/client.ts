@@ -88,6 +88,7 @@ import type { Fence, WriteGuard } from "./files/mutate.ts";
 import { NodeCopies } from "./files/node-copies.ts";
 import { type PastFile, PastListing, pastFile, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
+import { PreparedPuts } from "./files/prepared-puts.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { finishMove, moveDirectory } from "./files/rename-directory.ts";
 import { move } from "./files/rename-file.ts";
@@ -224,6 +225,10 @@ export class Client implements FileClient {
 
   get leftOut(): LeftOutMarks {
     return new LeftOutMarks(this.#ports);
+  }
+
+  get preparedPuts(): PreparedPuts {
+    return new PreparedPuts(this.#ports);
   }
 
   get leases(): Leases {

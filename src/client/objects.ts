@@ -21,7 +21,14 @@ export interface ImportedOptions {
 
 export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions, Pick<PutOptions, "ifAbsent"> {}
 
+/** Content whose chunks belong to the register of an unfinished put. */
+export interface PreparedPut extends Pick<Version, "sizeBytes" | "checksum" | "extents"> {
+  readonly register: string;
+}
+
 export interface ObjectPutOptions extends PutOptions, ImportedOptions {
+  /** The same content, as it was stored earlier for this path. The content is read only if these chunks are gone. */
+  readonly prepared?: PreparedPut | undefined;
   /** Called once the content has ended. If it returns a checksum that the content does not have, the put fails with CORRUPT. */
   readonly expectedChecksum?: () => string | undefined;
   /**

@@ -17,6 +17,8 @@ const ONE_START: readonly string[] = [
   "--recovery-key-file",
   "--timeout",
   "--temp",
+  "--prepare",
+  "--prepare-rate",
 ];
 
 const OTHER_VARIABLES: Readonly<Record<string, string>> = { "--bucket": "QDFS_BUCKETS", "--backup-key": "QDFS_BACKUP_KEY_FILE" };

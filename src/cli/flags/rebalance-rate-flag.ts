@@ -11,10 +11,15 @@ export function rebalanceRateOption() {
   });
 }
 
-/** Bytes per second in `100MiB` or `100MiB/s`, or undefined without the flag. @throws QdfsError BAD_USAGE */
+/** @throws QdfsError as `parseRate` */
 export function parseRebalanceRate(text: string | undefined): number | undefined {
+  return parseRate(text, "--rebalance-rate");
+}
+
+/** Bytes per second in `100MiB` or `100MiB/s`, or undefined without the flag. @throws QdfsError BAD_USAGE */
+export function parseRate(text: string | undefined, flag: string): number | undefined {
   if (text === undefined) return undefined;
   const bytesPerSec = parseSize(text.replace(/\/s$/, ""));
   if (bytesPerSec >= MIB) return bytesPerSec;
-  throw new QdfsError("BAD_USAGE", `--rebalance-rate takes at least 1MiB per second, not ${JSON.stringify(text)}`);
+  throw new QdfsError("BAD_USAGE", `${flag} takes at least 1MiB per second, not ${JSON.stringify(text)}`);
 }

@@ -16,18 +16,25 @@ const RANGES_MAX = 8;
 /** The ports of the SuperNode and of the first DataNode, relative to --port. */
 const OFFSETS: readonly number[] = [0, 80, 101, 181];
 
+interface S3Address {
+  readonly host: string;
+  readonly port: number;
+  /** MinIO still serves there, and this start must not even try to listen on it. */
+  readonly isMinios?: boolean;
+}
+
 /**
  * `dataDir` is undefined for a temporary store. Returns the default port if no range is free, so that the start reports it.
  * @throws QdfsError LOCAL_FILE
  */
-export async function choosePort(dataDir: string | undefined, s3: { host: string; port: number }): Promise<number> {
+export async function choosePort(dataDir: string | undefined, s3: S3Address): Promise<number> {
   const chosen = dataDir === undefined ? undefined : readChosenPort(dataDir, FIRST_PORT_MAX);
   if (chosen !== undefined) {
     await reserveRange(chosen);
     return chosen;
   }
   // A start that is going to fail must not leave a store on unexpected ports.
-  if (!(await isPortFree(s3.port, s3.host))) return SUPERNODE_PORT;
+  if (!s3.isMinios && !(await isPortFree(s3.port, s3.host))) return SUPERNODE_PORT;
   for (let index = 0; index < RANGES_MAX; index++) {
     const first = SUPERNODE_PORT + index * RANGE_SIZE;
     const ports = OFFSETS.map((offset) => first + offset);

@@ -12,6 +12,8 @@ export interface StartedCluster {
 }
 
 export interface StartupHooks {
+  /** The command ends after `beforeServing`. */
+  readonly servesNothing?: boolean;
   /** Runs when all servers are up, before S3 and the web console start. */
   beforeServing(cluster: StartedCluster): Promise<void>;
   /** Runs once S3 is served. */

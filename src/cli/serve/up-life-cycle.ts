@@ -168,6 +168,7 @@ class UpLifeCycle {
     if (!temporary && this.#options.isPortChosen) noteChosenPort(this.#output, this.#dataDir, port);
     if (!temporary) noteNodeCount(this.#output, this.#dataDir, nodes);
     await this.#options.hooks?.beforeServing(servers.cluster);
+    if (this.#options.hooks?.servesNothing) return { name: "stopping" };
     return this.#interruption.signal.aborted ? { name: "stopping" } : { name: "opening", servers };
   }
 

@@ -9,15 +9,14 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import { chunkId, chunksOf, type NamedChunk, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Comparison } from "./chunk-stores.ts";
 import { SINGLE_COPY_FACTOR } from "./transfer-limits.ts";
 
 export interface ChunkChooserParts {
   readonly random: Random;
   readonly chunkSizeBytes: number;
-  readonly current?: Version | undefined;
+  readonly current?: VersionExtents | undefined;
   /** The id of the upload, if it has one already. `isOld`: some of its chunks may be stored. */
   readonly unfinished?: { readonly upload: string; readonly isOld: boolean } | undefined;
   /** Asks the replicas of a chunk whether the stored chunk has these bytes. */

@@ -20,8 +20,8 @@ import {
 } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import { extentsOf, type NamedChunk } from "../../core/wire/extents.ts";
-import type { Extent, Version } from "../../core/wire/messages.ts";
+import { extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
+import type { Extent } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";
@@ -63,7 +63,7 @@ export interface UploadRequest {
 /** Data that the cluster already has, and that the upload need not send again. */
 export interface StoredBefore {
   /** The current version of the file. Chunks with the same bytes at the same place are shared. */
-  readonly current?: Version | undefined;
+  readonly current?: VersionExtents | undefined;
   /** The unfinished upload that this upload resumes. Its register owns the chunks until the file does. */
   readonly unfinished?: { readonly register: Path; readonly upload: string; readonly isOld: boolean } | undefined;
 }

@@ -1,5 +1,5 @@
-import { textBytes } from "../../core/base/bytes.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { NO_BYTES, textBytes } from "../../core/base/bytes.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { type Feature, hasFeature } from "../../core/cluster/levels/features.ts";
@@ -24,6 +24,16 @@ export type PutPorts = MutatePorts & ReadPorts & UploadPorts & LevelPorts;
 export async function put(ports: PutPorts, path: Path, content: Content, options: ObjectPutOptions): Promise<PutResult> {
   const startedMs = ports.runtime.clock.monotonicMs();
   await checkPut(ports, path, options);
+  const { prepared } = options;
+  if (prepared !== undefined)
+    try {
+      const { register, sizeBytes, checksum, extents } = prepared;
+      const proposing = { startedMs, register, onDone: () => closeUpload(ports, prepared) };
+      return (await propose(ports, path, { sizeBytes, checksum, extents, inline: NO_BYTES }, options, proposing)).result;
+    } catch (error) {
+      if (codeOf(error) !== "CHUNKS_MISSING") throw error;
+      await closeUpload(ports, prepared);
+    }
   const precondition = preconditionOf(options);
   const limit = timeLimit(ports, path, options);
   let unfinished: UnfinishedUpload | undefined;

@@ -1,4 +1,5 @@
 /** A bucket that is read: a bucket of another S3 service (remote-bucket.ts), or one in MinIO's data directory. */
+import type { PreparedPut } from "../../client/objects.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import type { RemoteObject } from "./listing.ts";
 
@@ -15,6 +16,8 @@ export interface OpenedObject {
   readonly isVerified?: boolean;
   /** If the ETag is not the MD5 of the content, that is no damage, and the copy gets an ETag that does not look like one. */
   readonly mayHaveRandomEtag?: boolean;
+  /** The cluster has this content already. The body may then stay unread, so the ETag must be verified and final. */
+  readonly prepared?: PreparedPut | undefined;
 }
 
 export type SettingName = "versioning" | "object-lock" | "lifecycle" | "tagging";

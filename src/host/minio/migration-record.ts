@@ -18,6 +18,8 @@ const Copying = v.object({
   state: v.literal("copying"),
   /** The move was begun with a list of directories, each of which has this record. */
   isList: v.optional(v.boolean()),
+  /** The number of directories with which `--prepare` has founded the cluster. Release 0.8.0 ignores it, and copies all. */
+  preparedDirectories: v.optional(v.number()),
   /** That of MinIO's directory. It is missing until the check has passed, and nothing is copied before. */
   fingerprint: v.optional(v.string()),
   /** No object was left out, so a resumed copy need not verify the content in advance again. */

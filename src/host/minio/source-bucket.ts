@@ -10,6 +10,7 @@ import { blocksOf, inlineContent } from "./content.ts";
 import type { Drives } from "./drives.ts";
 import type { Item } from "./inventory.ts";
 import type { Pace } from "./pace.ts";
+import type { PreparedContent } from "./prepared-content.ts";
 import { etagOf, storedHeadersOf } from "./stored-object.ts";
 import { type Unsealing, unsealObject } from "./unseal.ts";
 import { mayBeRandomEtag } from "./verify-version.ts";
@@ -18,6 +19,7 @@ import { keyAt } from "./walk.ts";
 import type { StoredContent } from "./xl-meta.ts";
 
 interface Listed extends RemoteObject {
+  readonly path: string;
   readonly directory: string;
   readonly content: StoredContent | undefined;
 }
@@ -27,6 +29,7 @@ export interface DirectoryBucketParts extends Unsealing {
   readonly record: BucketRecord;
   readonly items: () => AsyncIterable<Item> | Iterable<Item>;
   readonly pace: Pace;
+  readonly prepared?: PreparedContent | undefined;
   /** Called with the size of each piece of content that has been read. */
   readonly onRead?: (sizeBytes: number) => void;
 }
@@ -63,6 +66,7 @@ export class DirectoryBucket implements SourceBucket {
         etag: content === undefined ? "" : etagOf(content),
         modifiedAt: new Date(modifiedAtMs).toISOString(),
         ...(withVersions && { versionId: id, isDeleteMarker: content === undefined, isLatest: index === versions.length - 1 }),
+        path,
         directory,
         content,
       }));
@@ -71,7 +75,7 @@ export class DirectoryBucket implements SourceBucket {
   }
 
   async read(object: Listed, work: (opened: OpenedObject) => Promise<void>): Promise<void> {
-    const { directory, content, etag, modifiedAt = "" } = object;
+    const { path, directory, content, etag, modifiedAt = "" } = object;
     if (content === undefined) throw new QdfsError("NOT_FOUND", "a delete marker has no content");
     // Compressed content can be huge even if it is inline.
     const isInMemory = content.inline !== undefined && content.transform === undefined;
@@ -80,8 +84,11 @@ export class DirectoryBucket implements SourceBucket {
     for (const name of Object.values(LOCK)) if (headers.get(name) === "") headers.delete(name);
     const body = isInMemory ? inlineContent(content) : this.#counted(blocksOf(directory, content));
     if (isInMemory) this.#parts.onRead?.(content.sizeBytes);
-    const mayHaveRandomEtag = mayBeRandomEtag(etag);
-    await work({ headers, etag, body, storedHeaders: storedHeadersOf(content), isVerified: true, mayHaveRandomEtag });
+    const opened = { headers, body, storedHeaders: storedHeadersOf(content), isVerified: true };
+    const prepared = this.#parts.prepared?.find(path, content);
+    if (prepared === undefined) return await work({ ...opened, etag, mayHaveRandomEtag: mayBeRandomEtag(etag) });
+    await work({ ...opened, etag: prepared.etag, prepared });
+    this.#parts.prepared?.noteUsed(path, content);
   }
 
   async *#counted(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -1,0 +1,278 @@
+/**
+ * The content that was copied while MinIO still served. Each version is an unfinished put of its future name. No name, version,
+ * tag, lock or user comes from here, so the move has nothing to undo if MinIO has changed them since.
+ */
+import { createHash } from "node:crypto";
+import { rmSync } from "node:fs";
+import * as v from "valibot";
+import type { IndexEntry, PreparedIndex } from "../../adapters/storage/prepared-index.ts";
+import type { Client } from "../../client/client.ts";
+import type { PreparedPut } from "../../client/objects.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import type { Reporter } from "../../core/base/reporter.ts";
+import { DAY_MS, formatMany, formatSize } from "../../core/base/units.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { chunkCountOf } from "../../core/wire/extents.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
+import type { Pace } from "./pace.ts";
+import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
+import { etagOf, type StoredObject } from "./stored-object.ts";
+import { verifiedBlocks } from "./verify-version.ts";
+import { keyAt } from "./walk.ts";
+import type { StoredContent } from "./xl-meta.ts";
+
+/** Puts of this age are renewed. The move renews only those that could expire while it runs, because S3 is down meanwhile. */
+const RENEW_AFTER_MS = { preparation: 3_600_000, move: 5 * DAY_MS };
+/** The DataNodes free released chunks after a few seconds. */
+const FREEING_POLLS = { count: 120, pauseMs: 250 };
+const NOTHING: Amount = { versions: 0, sizeBytes: 0 };
+
+const Base64 = v.pipe(
+  v.string(),
+  v.transform((text): Uint8Array => Buffer.from(text, "base64")),
+);
+const Put = v.object({
+  register: v.string(),
+  upload: v.string(),
+  renewedAtMs: v.number(),
+  sizeBytes: v.number(),
+  checksum: v.string(),
+  /** The ETag for the copy, which may depend on the content. */
+  etag: v.string(),
+  /** Empty until all of the content is verified and stored. */
+  extents: v.pipe(
+    v.array(
+      v.object({ upload: v.string(), chunkSizeBytes: v.number(), checksums: Base64, first: v.number(), sizeBytes: v.number() }),
+    ),
+    v.readonly(),
+  ),
+});
+type Put = v.InferOutput<typeof Put>;
+type Place = Pick<IndexEntry, "name" | "key">;
+
+interface VersionToStore {
+  readonly path: string;
+  readonly directory: string;
+  readonly content: StoredContent;
+  /** The content of the object's version before this one. */
+  readonly previous: PreparedPut | undefined;
+  /** Awaited before each block is stored. */
+  readonly onRead: (sizeBytes: number) => Promise<void>;
+}
+
+export interface PreparedParts {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly pace: Pace;
+  readonly progress: MoveProgress;
+  readonly output: Pick<Reporter, "notice">;
+}
+
+/** In all methods, `path` is that of an object in MinIO's directory, and its content must be unsealed. */
+export class PreparedContent implements Disposable {
+  readonly #directory: string;
+  readonly #index: PreparedIndex;
+  readonly #parts: PreparedParts;
+  #lastReleased: Put | undefined;
+  #hasReleased = false;
+  #isClosed = false;
+
+  /** Creates the directory of the index if it is missing. @throws QdfsError as `PreparedIndex.open` */
+  static async open(directory: string, parts: PreparedParts): Promise<PreparedContent> {
+    const { PreparedIndex } = await import("../../adapters/storage/prepared-index.ts");
+    const onDamage = (why: string): void => parts.output.notice(`the prepared content is copied again, because ${why}`);
+    return new PreparedContent(directory, PreparedIndex.open(directory, onDamage), parts);
+  }
+
+  private constructor(directory: string, index: PreparedIndex, parts: PreparedParts) {
+    this.#directory = directory;
+    this.#index = index;
+    this.#parts = parts;
+  }
+
+  /** Whether the DataNodes may soon report more free space. */
+  get hasReleased(): boolean {
+    return this.#hasReleased;
+  }
+
+  /** Inline content would gain nothing, because it is read or written together with its metadata. */
+  canPrepare(content: StoredContent | undefined): content is StoredContent {
+    return content !== undefined && !content.inline && content.sizeBytes > this.#parts.client.map.policy.inlineLimitBytes;
+  }
+
+  find(path: string, content: StoredContent): Put | undefined {
+    const put = this.canPrepare(content) ? this.#get(placeOf(path, content)) : undefined;
+    return put?.extents.length ? put : undefined;
+  }
+
+  /** Notes that MinIO still has these versions. */
+  keep(path: string, { versions }: StoredObject): void {
+    for (const { content } of versions) if (this.canPrepare(content)) this.#index.mark(nameOf(path), placeOf(path, content).key);
+  }
+
+  /** Keeps all content of `BUCKET/KEY`, whose versions cannot be read at the moment. */
+  keepAll(name: string): void {
+    this.#index.mark(name);
+  }
+
+  /**
+   * Releases the content that the survey has not kept, renews the rest, and forgets what the cluster no longer holds.
+   * @returns what is ready for the move
+   */
+  async reconcile(purpose: keyof typeof RENEW_AFTER_MS): Promise<Amount> {
+    const { client, progress, output } = this.#parts;
+    const amounts = { ready: NOTHING, lost: NOTHING };
+    progress.begin("checking the prepared content");
+    await this.#forEach(async (entry, put) => {
+      const isComplete = put.extents.length > 0;
+      // Only another preparation resumes an interrupted put.
+      if (!entry.isMarked || (!isComplete && purpose === "move")) return await this.#release(entry, put);
+      if (!isComplete) return;
+      await this.#renew(entry, put, RENEW_AFTER_MS[purpose]);
+      const state = (await client.preparedPuts.countMissing(put)) === 0 ? "ready" : "lost";
+      if (state === "lost") await this.#release(entry, put);
+      amounts[state] = sumOf([amounts[state], { versions: 1, sizeBytes: put.sizeBytes }]);
+      progress.advance(1, put.sizeBytes);
+    });
+    if (amounts.lost.versions > 0)
+      output.notice(`the prepared content of ${formatAmount(amounts.lost)} has expired or is gone, and is copied again`);
+    return amounts.ready;
+  }
+
+  /** A preparation that runs for days calls this now and then. */
+  renewAll(): Promise<void> {
+    return this.#forEach((entry, put) => this.#renew(entry, put, RENEW_AFTER_MS.preparation));
+  }
+
+  /** The sizes of the versions that are ready. */
+  *sizes(): Generator<number, undefined> {
+    for (const { value } of this.#index.entries()) {
+      const { extents, sizeBytes } = parsePut(value);
+      if (extents.length > 0) yield sizeBytes;
+    }
+  }
+
+  /** Reads the content once, and verifies it on the way. @throws QdfsError CORRUPT, LOCAL_FILE; and errors of the cluster */
+  async store({ path, directory, content, previous, onRead }: VersionToStore): Promise<PreparedPut> {
+    const { client } = this.#parts;
+    const place = placeOf(path, content);
+    const unfinished = await client.preparedPuts.open(`/${place.name}`, place.key);
+    const opened = {
+      ...unfinished,
+      renewedAtMs: client.timeMs(),
+      sizeBytes: content.sizeBytes,
+      checksum: "",
+      etag: "",
+      extents: [],
+    };
+    // With this entry, a later run can free the chunks of an interrupted put.
+    this.#set(place, opened);
+    async function* blocks(): AsyncGenerator<Uint8Array> {
+      for await (const block of verifiedBlocks(directory, content, (etag) => Object.assign(opened, { etag }))) {
+        await onRead(block.length);
+        yield block;
+      }
+    }
+    const stored = await client.preparedPuts.store(unfinished, blocks(), content.sizeBytes, previous);
+    this.#set(place, { ...opened, ...stored });
+    return stored;
+  }
+
+  /** Frees what `store` has sent before it failed. */
+  async abandon(path: string, content: StoredContent): Promise<void> {
+    const place = placeOf(path, content);
+    const put = this.#get(place);
+    if (put !== undefined) await this.#release(place, put);
+  }
+
+  /** Notes that the move has made the content a version. */
+  noteUsed(path: string, content: StoredContent): void {
+    const { name, key } = placeOf(path, content);
+    this.#index.delete(name, key);
+  }
+
+  /** Waits until the DataNodes have freed the released chunks. If they were stopped before, they would keep them for an hour. */
+  async awaitFreed(): Promise<void> {
+    const { client, runtime, pace, progress, output } = this.#parts;
+    const last = this.#lastReleased;
+    if (last === undefined) return;
+    progress.begin("freeing the content that MinIO no longer has");
+    for (let polls = 0; polls < FREEING_POLLS.count; polls++) {
+      if ((await client.preparedPuts.countMissing(last)) === chunkCountOf(last)) return;
+      await sleep(runtime.timers, FREEING_POLLS.pauseMs);
+      await pace.next();
+    }
+    output.notice("some content that MinIO no longer has still takes space. The garbage collection frees it later");
+  }
+
+  /** After the move, releases what it has not used, and deletes the index. @throws QdfsError LOCAL_FILE */
+  async finish(): Promise<void> {
+    await this.#forEach((entry, put) => this.#release(entry, put));
+    this[Symbol.dispose]();
+    try {
+      rmSync(this.#directory, { recursive: true, force: true });
+    } catch (error) {
+      throw asLocalFailure(error, this.#directory);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    if (!this.#isClosed) this.#index.close();
+    this.#isClosed = true;
+  }
+
+  #forEach(work: (entry: IndexEntry, put: Put) => Promise<void>): Promise<void> {
+    return forEachConcurrently(this.#index.entries(), FILES_IN_FLIGHT, async (entry) => {
+      await this.#parts.pace.next();
+      await work(entry, parsePut(entry.value));
+    });
+  }
+
+  async #renew(place: Place, put: Put, ageMs: number): Promise<void> {
+    const { client } = this.#parts;
+    const renewedAtMs = client.timeMs();
+    if (renewedAtMs - put.renewedAtMs < ageMs) return;
+    await client.preparedPuts.renew(put);
+    // A running put may have completed its entry meanwhile.
+    this.#set(place, { ...(this.#get(place) ?? put), renewedAtMs });
+  }
+
+  async #release({ name, key }: Place, put: Put): Promise<void> {
+    await this.#parts.client.preparedPuts.release(put);
+    this.#index.delete(name, key);
+    this.#hasReleased = true;
+    if (put.extents.length > 0) this.#lastReleased = put;
+  }
+
+  #get({ name, key }: Place): Put | undefined {
+    const value = this.#index.get(name, key);
+    return value === undefined ? undefined : parsePut(value);
+  }
+
+  #set({ name, key }: Place, put: Put): void {
+    const extents = put.extents.map((extent) => ({ ...extent, checksums: Buffer.from(extent.checksums).toString("base64") }));
+    this.#index.set(name, key, JSON.stringify({ ...put, extents }));
+  }
+}
+
+function parsePut(value: string): Put {
+  return v.parse(Put, JSON.parse(value));
+}
+
+/** `BUCKET/KEY` */
+export function nameOf(path: string): string {
+  return `${path.slice(0, path.indexOf("/"))}/${keyAt(path)}`;
+}
+
+/** The name of each part's file has the ID of its data directory, which MinIO chooses anew for every upload. */
+function placeOf(path: string, content: StoredContent): Place {
+  const parts = content.parts.map(({ file, sizeBytes }) => [file, sizeBytes]);
+  const identity = JSON.stringify([parts, etagOf(content), content.sizeBytes]);
+  return { name: nameOf(path), key: createHash("sha256").update(identity).digest("base64") };
+}
+
+export function formatAmount({ versions, sizeBytes }: Amount): string {
+  return `${formatMany(versions, "version")} (${formatSize(sizeBytes)})`;
+}
