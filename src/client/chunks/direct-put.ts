@@ -8,31 +8,44 @@
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
-import { type Code, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { type Code, codeFor, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { CHUNK_STRAGGLE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import type { ClusterMap, Stripe } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState, type Stripe } from "../../core/wire/messages.ts";
 import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+
+/** A writer that saves space waits this long for a slow disk, before it sends copies. */
+const SAVING_STRAGGLE_MS = 60_000;
 
 export interface ShardTarget {
   readonly code: Code;
   /** The holder of each shard, in order. */
   readonly holders: readonly NodeNumber[];
+  /** How long the last holders and replicas may lag behind the others. */
+  readonly straggleMs: number;
 }
 
 /** How a chunk is written as shards. Undefined if it has to be written as copies. */
-export function shardTargetOf(map: ClusterMap, stores: ChunkStores, put: ChunkToPut): ShardTarget | undefined {
-  const code = directCodeFor(map, put.bytes.length);
+export function shardTargetOf(
+  map: ClusterMap,
+  stores: ChunkStores,
+  put: ChunkToPut,
+  savesSpace = false,
+): ShardTarget | undefined {
+  const code = (savesSpace && map.storage?.directShards ? codeFor : directCodeFor)(map, put.bytes.length);
   if (code === undefined || put.configuration.sets.length > 1) return undefined;
   const holders = shardHoldersOf(map, chunkPartitionOf(map, put.chunk));
-  const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !stores.isDoubtful(node);
-  return holders.length > 0 && holders.every(isReady) ? { code, holders } : undefined;
+  const isAway = (node: NodeNumber): boolean =>
+    savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.isDoubtful(node);
+  const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !isAway(node);
+  const straggleMs = savesSpace ? SAVING_STRAGGLE_MS : CHUNK_STRAGGLE_MS;
+  return holders.length > 0 && holders.every(isReady) ? { code, holders, straggleMs } : undefined;
 }
 
 export interface DirectPutPorts {
@@ -55,6 +68,7 @@ export class DirectPut implements StoringChunk {
   readonly #ports: DirectPutPorts;
   readonly #put: ChunkToPut;
   readonly #startedMs: number;
+  readonly #straggleMs: number;
   /** Aborts the transfers of shards. An aborted transfer may still read its buffer. */
   readonly #abort = new AbortController();
   #copies: ChunkPut | undefined;
@@ -64,6 +78,7 @@ export class DirectPut implements StoringChunk {
   constructor(ports: DirectPutPorts, put: ChunkToPut, target: ShardTarget) {
     this.#ports = ports;
     this.#put = put;
+    this.#straggleMs = target.straggleMs;
     this.#startedMs = ports.runtime.clock.monotonicMs();
     this.durable = this.#store(target);
     const ended = async (): Promise<boolean> => ((await this.#copies?.ended) ?? true) && !this.#abort.signal.aborted;
@@ -130,7 +145,7 @@ export class DirectPut implements StoringChunk {
       if (outcome === undefined) for (const node of pending) stores.markLaggard(node);
       if (!outcome?.isDone) return false;
       pending.delete(outcome.node);
-      if (pending.size === stripe.m) deadlineMs = runtime.clock.monotonicMs() + CHUNK_STRAGGLE_MS;
+      if (pending.size === stripe.m) deadlineMs = runtime.clock.monotonicMs() + this.#straggleMs;
     }
     return true;
   }
@@ -154,7 +169,7 @@ export class DirectPut implements StoringChunk {
       if (outcome === undefined) return false;
       if (outcome.isDone) recorded.add(outcome.node);
       if (reaches(configuration, writeNeed, recorded)) return true;
-      deadlineMs = Math.min(deadlineMs, runtime.clock.monotonicMs() + CHUNK_STRAGGLE_MS);
+      deadlineMs = Math.min(deadlineMs, runtime.clock.monotonicMs() + this.#straggleMs);
     }
     return false;
   }

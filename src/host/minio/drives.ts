@@ -33,6 +33,8 @@ export interface Drives {
   readonly roots: readonly string[];
   readonly sets: readonly DriveSet[];
   readonly missing: number;
+  /** MinIO may be running, so a directory can vanish after its parent was listed. */
+  readonly isLive?: boolean;
 }
 
 interface Format {

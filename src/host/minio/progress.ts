@@ -8,7 +8,7 @@ export interface Amount {
 
 /** The speed that is assumed before anything has been measured. */
 const BYTES_PER_MS = (100 * 1024 * 1024) / 1_000;
-const VERSIONS_PER_MS = 2;
+const VERSIONS_PER_MS = 0.6;
 
 export function sumOf(amounts: readonly Amount[]): Amount {
   const sum = (field: keyof Amount) => amounts.reduce((total, amount) => total + amount[field], 0);

@@ -6,7 +6,6 @@ import { renameSync } from "node:fs";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { checkedName } from "../../core/base/register-name.ts";
 import { formatMany } from "../../core/base/units.ts";
-import type { Runtime } from "../../core/ports.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { Users } from "../../frontends/iam/users/model.ts";
 import { uncarriedSettings } from "../../frontends/s3/import/settings.ts";
@@ -19,6 +18,7 @@ import type { Drives } from "./drives.ts";
 import { decryptedRecord } from "./encrypted-record.ts";
 import { type OnObstacle, settingObstacle } from "./findings.ts";
 import { InventoryWriter, type Item, itemOf, type Range, readInventory } from "./inventory.ts";
+import { type LiveParts, readSteadily } from "./live-changes.ts";
 import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { requireAllPools } from "./pools.ts";
@@ -38,15 +38,13 @@ import type { StoredContent } from "./xl-meta.ts";
 const BATCH_ITEMS = 256;
 const READERS = 4;
 
-export interface SurveyParts extends Services {
+export interface SurveyParts extends Services, LiveParts {
   readonly root: string;
-  readonly drives: Drives;
   /** Called for each object and record that enters the inventory, and for each key that is gone. */
   readonly onVoted?: (path: string, object: VotedObject) => void;
   /** Where the inventory is written. */
   readonly inventory: string;
   readonly rootUser: string | undefined;
-  readonly runtime: Runtime;
   readonly pace: Pace;
   readonly progress: MoveProgress;
   readonly onObstacle: OnObstacle;
@@ -80,7 +78,8 @@ export interface Survey {
 /** @throws QdfsError LOCAL_FILE */
 export async function surveyMetadata(parts: SurveyParts): Promise<Survey> {
   using inventory = new InventoryWriter(parts.inventory);
-  return await new MetadataPass(parts, inventory).run();
+  const drives = { ...parts.drives, isLive: parts.onChanged !== undefined };
+  return await new MetadataPass({ ...parts, drives }, inventory).run();
 }
 
 class MetadataPass {
@@ -157,20 +156,24 @@ class MetadataPass {
 
   async #read(path: string): Promise<Buffer | undefined> {
     await this.#parts.pace.next();
-    const object = this.#vote(path);
-    if (object === undefined) return undefined;
-    const bytes = decryptedRecord(path, await recordIn(object), this.#parts.kmsKey);
-    this.#records.push(itemOf(path, object));
-    this.#parts.onVoted?.(path, object);
-    return bytes;
+    return await readSteadily(this.#parts, path, async () => {
+      const object = this.#vote(path);
+      if (object === undefined) return undefined;
+      const bytes = decryptedRecord(path, await recordIn(object), this.#parts.kmsKey);
+      this.#records.push(itemOf(path, object));
+      this.#parts.onVoted?.(path, object);
+      return bytes;
+    });
   }
 
   async #checkServer(): Promise<boolean> {
     const { drives, onObstacle } = this.#parts;
     try {
-      const object = readVoted(drives, SERVER_CONFIG);
-      if (isGone(object)) return true;
-      const record = await recordIn(object);
+      const record = await readSteadily(this.#parts, SERVER_CONFIG, async () => {
+        const object = readVoted(drives, SERVER_CONFIG);
+        return isGone(object) ? undefined : await recordIn(object);
+      });
+      if (record === undefined) return true;
       return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle, this.#parts);
     } catch (error) {
       onObstacle({ kind: "server", name: "config.json", why: reasonOf(error) });
@@ -216,10 +219,14 @@ class MetadataPass {
       const name = `${bucket}/${keyAt(found.path)}`;
       try {
         if (found.kind === "unreadable") throw unsupported(found.why);
-        const object = this.#vote(found.path);
+        const object = await readSteadily(this.#parts, found.path, async () => {
+          const voted = this.#vote(found.path);
+          if (voted === undefined) return undefined;
+          checkedName(`/${name}`);
+          await checkObject(unsealObject(voted, found.path, this.#parts), isVersioned, pace);
+          return voted;
+        });
         if (object === undefined) continue;
-        checkedName(`/${name}`);
-        await checkObject(unsealObject(object, found.path, this.#parts), isVersioned, pace);
         this.#hasEncryptedObjects ||= hasEncryptedVersion(object);
         this.#inventory.add(itemOf(found.path, object));
         this.#parts.onVoted?.(found.path, object);
@@ -294,16 +301,14 @@ async function verifyBucket(parts: SurveyParts, bucket: SurveyedBucket, inventor
   let rest = bucket;
   const verifyBatch = async (batch: Set<Item>): Promise<void> => {
     await forEachConcurrently([...batch], READERS, async (item) => {
-      const [path, checksum, partTimesMs] = item;
+      const [path, , partTimesMs, details] = item;
       if (partTimesMs.length === 0) return;
-      const object = readVoted(parts.drives, path);
-      if (object.checksum !== checksum) throw changedMeanwhile(object.directory);
       try {
-        for (const { content } of unsealObject(object, path, parts).versions)
-          if (isInFiles(content)) await verifyVersion(parts, object.directory, content);
+        await readSteadily(parts, path, () => verifyObject(parts, item));
       } catch (error) {
         parts.onObstacle({ kind: "object", name: `${bucket.name}/${keyAt(path)}`, why: reasonOf(error) });
-        const { versions, sizeBytes } = amountOf(object);
+        const copied = (details?.versionBytes ?? []).map((sizeBytes) => ({ versions: 1, sizeBytes }));
+        const { versions, sizeBytes } = sumOf(copied);
         rest = { ...rest, ...sumOf([rest, { versions: -versions, sizeBytes: -sizeBytes }]), objects: rest.objects - 1 };
         batch.delete(item);
       }
@@ -316,4 +321,14 @@ async function verifyBucket(parts: SurveyParts, bucket: SurveyedBucket, inventor
     if (batch.add(item).size === BATCH_ITEMS) await verifyBatch(batch);
   await verifyBatch(batch);
   return { ...rest, range: { startBytes, endBytes: inventory.flush() } };
+}
+
+async function verifyObject(parts: SurveyParts, [path, checksum]: Item): Promise<void> {
+  const object = readVoted(parts.drives, path);
+  if (object.checksum !== checksum) {
+    if (parts.onChanged === undefined) throw changedMeanwhile(object.directory);
+    return parts.onChanged(path);
+  }
+  for (const { content } of unsealObject(object, path, parts).versions)
+    if (isInFiles(content)) await verifyVersion(parts, object.directory, content);
 }

@@ -17,7 +17,7 @@ import { Pace } from "../../../src/host/minio/pace.ts";
 import { describeLowerTolerance } from "../../../src/host/minio/parity.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { findAwaitedRedundancy } from "../../../src/host/minio/readiness.ts";
-import { SpaceEstimate, VERSION_OVERHEAD_BYTES } from "../../../src/host/minio/room.ts";
+import { SpaceEstimate } from "../../../src/host/minio/room.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { inspectDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
@@ -261,9 +261,8 @@ function estimateOne(sizeBytes: number, directShards = true): SpaceEstimate {
 }
 
 test("the peak of space counts small objects as copies, and the copies that precede shards", () => {
-  const factorOf = (bytes: number, isDirect?: boolean) =>
-    (estimateOne(bytes, isDirect).peakBytes - 3 * VERSION_OVERHEAD_BYTES) / bytes;
-  expect([factorOf(200 * KIB), factorOf(600 * KIB), factorOf(8 * MIB), factorOf(8 * MIB, false)]).toEqual([3, 5, 2, 5]);
+  const factorOf = (bytes: number, isDirect?: boolean) => Math.floor(estimateOne(bytes, isDirect).peakBytes / bytes);
+  expect([factorOf(200 * KIB), factorOf(600 * KIB), factorOf(8 * MIB), factorOf(8 * MIB, false)]).toEqual([3, 2, 2, 5]);
 });
 
 test("each file system must hold the shares of all its drives", () => {
@@ -274,9 +273,9 @@ test("each file system must hold the shares of all its drives", () => {
     });
     estimateOne(8 * MIB, false).requireRoomOn(nodes, "");
   };
-  expect(check(ALL, [11, 11, 11, 11])).not.toThrow();
-  expect(check(ALL, [99, 99, 99, 9])).toThrow("the file system of dn-3,");
-  expect(check([0, 1, 2, 2], [11, 11, 11, 11])).toThrow("the file system of dn-2 and dn-3,");
+  expect(check(ALL, [13, 13, 13, 13])).not.toThrow();
+  expect(check(ALL, [99, 99, 99, 11])).toThrow("the file system of dn-3,");
+  expect(check([0, 1, 2, 2], [13, 13, 13, 13])).toThrow("the file system of dn-2 and dn-3,");
 });
 
 test("the URLs of one host count as plain directories, unless its disks belong to a named machine", async () => {
