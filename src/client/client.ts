@@ -208,6 +208,14 @@ export class Client implements FileClient {
     return new Client({ ...this.#ports, guard }, this.#defaults);
   }
 
+  /**
+   * Returns a client that shares this one's connections, and prefers space to latency. If direct shards are on, it writes every
+   * coded chunk as shards, however small, and waits for a slow disk instead of sending copies.
+   */
+  savingSpace(): Client {
+    return new Client({ ...this.#ports, savesSpace: true }, this.#defaults);
+  }
+
   /** For dry runs: fails as any change of this path would if its bucket is read-only. @throws QdfsError NOT_ALLOWED */
   async checkWritable(path: string): Promise<void> {
     await this.#ports.guard?.beforeUpload(path, 0, this.#defaults.timeoutMs ?? OPERATION_BUDGET_MS);

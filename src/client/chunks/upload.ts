@@ -38,6 +38,8 @@ export interface UploadPorts {
   readonly limits: TransferLimits;
   readonly holder: MapHolder;
   readonly runtime: Runtime;
+  /** See `Client.savingSpace`. */
+  readonly savesSpace?: boolean;
 }
 
 export interface UploadRequest {
@@ -135,7 +137,7 @@ export function chunkSizeFor(sizeBytes: number, policyBytes: number): number {
  * the put has `ended`. `check` is called after the wait, and throws if the upload has been cancelled.
  */
 export async function sendChunk(
-  { stores, limits, holder, runtime }: UploadPorts,
+  { stores, limits, holder, runtime, savesSpace }: UploadPorts,
   chunk: Omit<ChunkToPut, "configuration">,
   chunkSizeBytes: number,
   check: () => void,
@@ -151,7 +153,7 @@ export async function sendChunk(
     throw error;
   }
   const toPut = { ...chunk, configuration };
-  const target = shardTargetOf(holder.map, stores, toPut);
+  const target = shardTargetOf(holder.map, stores, toPut, savesSpace);
   const put =
     target === undefined
       ? new ChunkPut(stores, runtime, toPut)

@@ -67,9 +67,13 @@ export function describeLowerTolerance(minio: Code, { n, w, r }: QuorumSpec, cod
     .map(({ what, own, former }) => `qdfs ${what} with up to ${formatMany(own, "failed drive")}, but MinIO tolerated ${former}`);
 }
 
+export function isSimilarSize(finalBytes: number, minioBytes: number): boolean {
+  return finalBytes <= minioBytes * GROWTH_MAX.factor || finalBytes - minioBytes <= GROWTH_MAX.bytes;
+}
+
 /** `flags` are those that confirm the default. @throws QdfsError WRONG_STATE */
 export function requireSimilarSize(finalBytes: number, minioBytes: number, flags: string): void {
-  if (finalBytes <= minioBytes * GROWTH_MAX.factor || finalBytes - minioBytes <= GROWTH_MAX.bytes) return;
+  if (isSimilarSize(finalBytes, minioBytes)) return;
   const sizes = `the objects would take ${formatSize(finalBytes)} instead of MinIO's ${formatSize(minioBytes)}`;
   const message = `${sizes}, because qdfs compresses nothing, and keeps full copies of small objects. Nothing was copied`;
   const hint = `to accept that, add ${flags}. A quorum with a smaller n needs less space, and survives fewer failed drives`;

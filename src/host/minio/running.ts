@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, isAbsolute } from "node:path";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
-import { systemCodeOf } from "../local/local-failure.ts";
 import { expandRanges } from "../local/path-ranges.ts";
+import { ifReadable } from "./unreadable.ts";
 
 /** @throws QdfsError DATA_DIR_UNUSABLE */
 export function requireMinioStopped(root: string): void {
@@ -50,16 +50,7 @@ function identityOf(path: string): string | undefined {
   return found && `${found.dev} ${found.ino}`;
 }
 
+/** Processes end at any time, some are hidden, and only Linux has /proc. */
 function readProc(pid: string, name: string): string | undefined {
   return ifReadable(() => readFileSync(`/proc/${pid}/${name}`, "utf8"));
-}
-
-/** Processes end at any time, some are hidden, and only Linux has /proc. */
-function ifReadable<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
-    return undefined;
-  }
 }

@@ -36,6 +36,16 @@ export function isAbsent(file: string): boolean {
   }
 }
 
+/** The result of `read`, or undefined if a system call fails. */
+export function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (systemCodeOf(error) === undefined) throw error;
+    return undefined;
+  }
+}
+
 export const RUN_AS_OWNER = 'run qdfs as the user that MinIO ran as. For MinIO\'s image, that is user: "0:0" in a compose file';
 
 /** Why one object or record cannot be copied. Rethrows any error that does not concern only that one. */
