@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { systemCodeOf } from "../local/local-failure.ts";
 import { mayBeBucket } from "./directory.ts";
+import { metadataFileIn } from "./metadata-file.ts";
 import { isMinioVolume, SYSTEM } from "./migration-record.ts";
 
 /** Almost every path through a bucket ends at an object, so a short search is enough. */
@@ -16,7 +17,7 @@ export function hasMinioObjects(bucket: string): boolean {
     const directory = waiting.pop();
     if (directory === undefined) break;
     if (existsSync(join(directory, SYSTEM))) continue;
-    if (directory !== bucket && existsSync(join(directory, "xl.meta"))) return true;
+    if (directory !== bucket && existsSync(metadataFileIn(directory))) return true;
     waiting.push(...listDirectories(directory).map(({ name }) => join(directory, name)));
   }
   return false;

@@ -7,10 +7,11 @@ import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import type { Drives } from "./drives.ts";
+import { metadataFileIn, XL_META } from "./metadata-file.ts";
 import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { RUN_AS_OWNER } from "./unreadable.ts";
-import { walkDrives, walkIfThere, XL_META } from "./walk.ts";
+import { walkDrives, walkIfThere } from "./walk.ts";
 
 export const IAM = `${SYSTEM}/config/iam`;
 export const SERVER_CONFIG = `${SYSTEM}/config/config.json`;
@@ -46,7 +47,7 @@ export function bucketRecordPath(bucket: string): string {
 }
 
 export function hasObject(root: string, path: string): boolean {
-  return statOf(join(root, path, XL_META)) !== undefined;
+  return statOf(metadataFileIn(join(root, path))) !== undefined;
 }
 
 /** MinIO holds no lock, but it changes its directory for temporary files at each start and each write. 0: there is none. */
@@ -87,7 +88,7 @@ export class Fingerprint {
     this.#drives = drives;
   }
 
-  /** Adds the object at this path, or its absence. MinIO replaces `xl.meta` with every change. */
+  /** Adds the object at this path, or its absence. MinIO replaces `xl.meta` with every change, and never rewrites `xl.json`. */
   add(path: string): void {
     for (const root of this.#drives.roots) {
       let stamp: string;

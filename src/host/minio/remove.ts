@@ -12,6 +12,7 @@ import { asLocalFailure, isMissing, systemCodeOf } from "../local/local-failure.
 import { isLocalName } from "../local/local-tree.ts";
 import { bucketsIn, hasObject, hasRunSince, isModifiedSince } from "./directory.ts";
 import { type DriveCopy, type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
+import { metadataFileIn } from "./metadata-file.ts";
 import { type DoneRecord, SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { isCopyIntact, isCopyRedundant, isFetched, leftOutPaths } from "./read-back.ts";
@@ -19,7 +20,7 @@ import { requireMinioStopped } from "./running.ts";
 import { readObject, type StoredObject } from "./stored-object.ts";
 import { reasonOf } from "./unreadable.ts";
 import { userRecordsIn } from "./users.ts";
-import { type FoundPath, keyAt, walk, XL_META } from "./walk.ts";
+import { type FoundPath, keyAt, walk } from "./walk.ts";
 
 /** The server answers clients meanwhile, so only a few copies are read at a time. */
 const READERS = { count: 4, weight: 0 };
@@ -179,7 +180,7 @@ function removeFromDrive(root: string, item: Item, object: StoredObject): void {
   const parts = partFilesOf(object);
   for (const file of parts) remove(root, file, unlinkSync);
   for (const directory of new Set(parts.map(dirname))) remove(root, directory, rmdirSync);
-  remove(root, join(object.directory, XL_META), unlinkSync);
+  remove(root, metadataFileIn(object.directory), unlinkSync);
   for (let path = item[0]; path.includes("/") && remove(root, join(root, path), rmdirSync); ) path = dirname(path);
 }
 

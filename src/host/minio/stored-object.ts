@@ -17,8 +17,8 @@ import {
 } from "../../frontends/s3-protocol/attributes.ts";
 import { type Algorithm, headerOf, isChecksum, sizeOf } from "../../frontends/s3-protocol/checksums.ts";
 import { blocksOf } from "./content.ts";
+import { metadataFileIn } from "./metadata-file.ts";
 import { asReadFailure, damaged, unsupported } from "./unreadable.ts";
-import { XL_META } from "./walk.ts";
 import { parseXlMeta, type StoredContent, type StoredVersion } from "./xl-meta.ts";
 
 /** An `xl.meta` holds the content of all small versions, so it can be large. */
@@ -53,9 +53,14 @@ export interface StoredObject {
 /** @throws QdfsError CORRUPT, WRONG_STATE, LOCAL_FILE */
 export function readObject(root: string, path: string): StoredObject {
   const directory = `${root}/${path}`;
-  const bytes = readXlMeta(`${directory}/${XL_META}`);
-  const versions = parseXlMeta(bytes, ({ file }) => existsSync(`${directory}/${file}`));
+  const bytes = readXlMeta(metadataFileIn(directory));
+  const versions = parseXlMeta(bytes, ({ file }) => hasPart(`${directory}/${file}`));
   return { directory, checksum: checksumOf(bytes), versions };
+}
+
+/** The key `a/part.1` has a directory where the object `a` might have a part. */
+function hasPart(file: string): boolean {
+  return existsSync(file) && !existsSync(`${file}/`);
 }
 
 function readXlMeta(file: string): Buffer {
@@ -93,20 +98,27 @@ export function storedHeadersOf(content: StoredContent): Record<string, string> 
   const { parts } = transform ?? content;
   const stored: Record<string, string> = { ...transform?.kmsLabel };
   if (parts.length > 1) stored[PARTS] = partsHeader(parts.map(({ sizeBytes }) => sizeBytes));
-  return { ...stored, ...(checksum && checksumHeadersOf(checksum, parts.length)) };
+  return { ...stored, ...(checksum && checksumHeadersOf(checksum)) };
 }
 
 /** The checksums of the parts, which may follow that of the object, are not kept. */
-function checksumHeadersOf(checksum: Uint8Array, partCount: number): Record<string, string> {
-  const [low = 0, high = 0] = checksum;
-  const [type, typeBytes] = low < 0x80 ? [low, 1] : [(low & 0x7f) | (high << 7), 2];
+function checksumHeadersOf(checksum: Uint8Array): Record<string, string> {
+  const [type, typeBytes] = readVarint(checksum);
   const algorithm = ALGORITHMS[type & ~(IN_TRAILER | MULTIPART | WITH_PARTS | FULL_OBJECT)];
   if (algorithm === undefined) return {};
   const value = Buffer.from(checksum.subarray(typeBytes, typeBytes + sizeOf(algorithm))).toString("base64");
   if (!isChecksum(algorithm, value)) return {};
   const isComposite = (type & (MULTIPART | FULL_OBJECT)) === MULTIPART && algorithm !== "CRC64NVME";
   const name = headerOf(algorithm);
-  return isComposite ? { [name]: `${value}-${partCount}`, [CHECKSUM_TYPE]: "COMPOSITE" } : { [name]: value };
+  if (!isComposite) return { [name]: value };
+  // A copy has the checksum of its source, but not its parts.
+  const [partCount] = readVarint(checksum.subarray(typeBytes + sizeOf(algorithm)));
+  return partCount === 0 ? {} : { [name]: `${value}-${partCount}`, [CHECKSUM_TYPE]: "COMPOSITE" };
+}
+
+/** Two bytes are enough for all types and all numbers of parts. */
+function readVarint([low = 0, high = 0]: Uint8Array): readonly [value: number, sizeBytes: number] {
+  return low < 0x80 ? [low, 1] : [(low & 0x7f) | (high << 7), 2];
 }
 
 /** Checks that a put of this version will be accepted, and will lose no header. @throws QdfsError WRONG_STATE; S3Error */

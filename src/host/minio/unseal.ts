@@ -3,6 +3,7 @@
  * protects the object key. Both are bound to the object's name. All other keys are derived from the object key.
  */
 import * as v from "valibot";
+import { codeOf } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { KMS_VARIABLE } from "../../core/base/minio-kms-key.ts";
 import { inOnePart } from "../../frontends/s3/import/matching.ts";
@@ -56,7 +57,7 @@ function unsealContent(content: StoredContent, path: string, { kmsKey, canEncryp
   return {
     ...content,
     headers: new Map(content.headers).set("etag", revealEtag(etagOf(content), objectKey, isKms)),
-    checksum: checksum && decryptDareValue(Buffer.from(checksum), deriveKey(objectKey, "object-checksum")),
+    checksum: checksum && revealChecksum(checksum, objectKey),
     transform: { ...transform, objectKey, kmsLabel: isKms ? makeKmsLabel(keyName, sealing.get(SEALING.context)) : undefined },
   };
 }
@@ -75,6 +76,19 @@ function decryptObjectKey({ sealing }: Transform, path: string, kmsKey: Uint8Arr
   }
   const sealingKey = deriveKey(dataKey, bytesOf(SEALING.iv), isKms ? "SSE-KMS" : "SSE-S3", SEAL_ALGORITHM, name);
   return decryptDareValue(bytesOf(isKms ? SEALING.keyForKms : SEALING.keyForS3), sealingKey);
+}
+
+/**
+ * A copy inherits the checksum as its source stored it: unencrypted, or under the source's key. MinIO then shows no checksum.
+ * This hides no damage, because `xl.meta` has a hash, and the content is authenticated.
+ */
+function revealChecksum(stored: Uint8Array, objectKey: Uint8Array): Uint8Array | undefined {
+  try {
+    return decryptDareValue(Buffer.from(stored), deriveKey(objectKey, "object-checksum"));
+  } catch (error) {
+    if (codeOf(error) !== "CORRUPT") throw error;
+    return undefined;
+  }
 }
 
 /** With SSE-KMS, MinIO shows the end of the encrypted ETag. That is no MD5, so it is marked as any other import would mark it. */

@@ -1,10 +1,17 @@
 /** Verifies the content of one of MinIO's versions. The hash of a block does not show that the block belongs to that version. */
 import { createHash } from "node:crypto";
 import { inOnePart } from "../../frontends/s3/import/matching.ts";
+import {
+  CHECKSUM_ALGORITHMS,
+  type Checksum,
+  checksumStream,
+  headerOf,
+  isChecksum,
+} from "../../frontends/s3-protocol/checksums.ts";
 import { blocksOf } from "./content.ts";
 import type { Pace } from "./pace.ts";
 import type { MoveProgress } from "./progress.ts";
-import { etagOf } from "./stored-object.ts";
+import { etagOf, storedHeadersOf } from "./stored-object.ts";
 import { damaged } from "./unreadable.ts";
 import type { StoredContent } from "./xl-meta.ts";
 
@@ -26,15 +33,28 @@ export async function* verifiedBlocks(
   const etag = etagOf(content);
   const md5 = /^[0-9a-f]{32}$/i.test(etag) ? createHash("md5") : undefined;
   const mayBeRandom = mayBeRandomEtag(etag);
+  const sent = mayBeRandom ? await clientChecksumOf(content) : undefined;
   // Compressed and encrypted content has checksums of its own.
   const checksParity = (md5 === undefined || mayBeRandom) && content.transform === undefined;
   for await (const block of blocksOf(directory, content, { checksParity })) {
     md5?.update(block);
+    sent?.stream.update(block);
     yield block;
   }
   const differs = md5 !== undefined && md5.digest("hex") !== etag.toLowerCase();
   if (differs && !mayBeRandom) throw damaged("its content does not match its ETag");
+  if (differs && sent?.expected.equals(sent.stream.digest()) === false) throw damaged("its content does not match its checksum");
   onEtag?.(differs ? inOnePart(etag) : etag);
+}
+
+/** The checksum of the whole content that the client sent with its upload, if any. */
+async function clientChecksumOf(content: StoredContent): Promise<{ expected: Buffer; stream: Checksum } | undefined> {
+  const headers = storedHeadersOf(content);
+  for (const algorithm of CHECKSUM_ALGORITHMS) {
+    const value = headers[headerOf(algorithm)] ?? "";
+    if (isChecksum(algorithm, value)) return { expected: Buffer.from(value, "base64"), stream: await checksumStream(algorithm) };
+  }
+  return undefined;
 }
 
 /** @throws QdfsError CORRUPT, LOCAL_FILE */

@@ -6,9 +6,9 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { bucketRecordPath, bucketsOn } from "./directory.ts";
 import { type Drive, type DriveSet, type Drives, hasQuorum, quorumOf } from "./drives.ts";
+import { metadataFileIn } from "./metadata-file.ts";
 import { etagOf, readObject, type StoredObject } from "./stored-object.ts";
 import { isAbsent, reasonOf } from "./unreadable.ts";
-import { XL_META } from "./walk.ts";
 import type { StoredVersion } from "./xl-meta.ts";
 
 /** What one drive has of an object. */
@@ -83,7 +83,8 @@ function readVoters(set: DriveSet, path: string): readonly Voter[] {
   const failedRoots: string[] = [];
   for (const drive of set.drives)
     try {
-      voters.push({ drive, object: isAbsent(`${drive.root}/${path}/${XL_META}`) ? undefined : readObject(drive.root, path) });
+      const isMissing = isAbsent(metadataFileIn(`${drive.root}/${path}`));
+      voters.push({ drive, object: isMissing ? undefined : readObject(drive.root, path) });
     } catch (error) {
       reasonOf(error);
       failedRoots.push(drive.root);
@@ -184,6 +185,6 @@ export function votedBuckets(drives: Drives): readonly VotedBucket[] {
 
 /** MinIO deletes the settings with their bucket. If they remain, the drives may have lost the bucket in another way. */
 function hasSettings(sets: readonly DriveSet[], bucket: string): boolean {
-  const hasRecord = ({ root }: Drive): boolean => !isAbsent(`${root}/${bucketRecordPath(bucket)}/${XL_META}`);
+  const hasRecord = ({ root }: Drive): boolean => !isAbsent(metadataFileIn(`${root}/${bucketRecordPath(bucket)}`));
   return sets.some((set) => set.drives.filter(hasRecord).length >= quorumOf(set));
 }

@@ -1,4 +1,4 @@
-/** Finds the objects below one of MinIO's directories. An object is a directory with the file `xl.meta`. */
+/** Finds the objects below one of MinIO's directories. An object is a directory with the file `xl.meta` or `xl.json`. */
 import { type Dirent, readdirSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { markerOf } from "../../core/base/register-name.ts";
@@ -6,10 +6,10 @@ import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { systemCodeOf } from "../local/local-failure.ts";
 import { type Drives, driveAlone, hasQuorum } from "./drives.ts";
+import { hasXlJson, XL_JSON, XL_META } from "./metadata-file.ts";
 import { SYSTEM } from "./migration-record.ts";
 import { asReadFailure, isAbsent, reasonOf } from "./unreadable.ts";
 
-export const XL_META = "xl.meta";
 /** Stands for the slash at the end of a key. */
 const SLASH = "__XLDIR__";
 /** Files that belong to an object, or that MinIO left behind when it replaced one. */
@@ -73,10 +73,11 @@ function* below(drives: Drives, parent: string, names: string[]): Generator<Foun
 function* look(drives: Drives, path: string): Generator<FoundPath, { isObject: boolean; subdirectories: string[] }> {
   const [subdirectories, links, strays] = [new Set<string>(), new Set<string>(), new Set<string>()];
   let isObject = false;
-  const why = readEntries(drives, path, (entry) => {
+  const why = readEntries(drives, path, (entry, directory) => {
     if (entry.isDirectory()) subdirectories.add(entry.name);
     else if (entry.isSymbolicLink()) links.add(entry.name);
     else if (entry.name === XL_META && entry.isFile()) isObject = true;
+    else if (entry.name === XL_JSON && hasXlJson(directory)) isObject = true;
     else if (!OWN_FILE.test(entry.name)) strays.add(entry.name);
   });
   if (why !== undefined) yield { kind: "unreadable", path, why };
@@ -102,13 +103,17 @@ function isClosedNasFolder(root: string, path: string): boolean {
 }
 
 /** Returns a reason if so many drives have failed that entries may be missing. */
-function readEntries({ roots, sets }: Drives, path: string, onEntry: (entry: Dirent) => void): string | undefined {
+function readEntries(
+  { roots, sets }: Drives,
+  path: string,
+  onEntry: (entry: Dirent, directory: string) => void,
+): string | undefined {
   const failedRoots: string[] = [];
   let wasRead = false;
   let why: string | undefined;
   for (const root of roots)
     try {
-      for (const entry of readdirSync(`${root}/${path}`, { withFileTypes: true })) onEntry(entry);
+      for (const entry of readdirSync(`${root}/${path}`, { withFileTypes: true })) onEntry(entry, `${root}/${path}`);
       wasRead = true;
     } catch (error) {
       if (systemCodeOf(error) === "EACCES" && isClosedNasFolder(root, path)) {

@@ -1,6 +1,6 @@
 /**
  * Parses `xl.meta`, the file in which MinIO describes all versions of one object (docs/internals/minio-directory.md). Anything
- * that has not been seen in the files of a real MinIO is refused. Pure.
+ * unknown is refused. Pure.
  *
  * Older releases drop the flag for inline content when metadata is replaced, so inline content also counts if the version has no
  * files.
@@ -11,6 +11,7 @@ import { headerText } from "../../frontends/s3-protocol/request.ts";
 import { Bytes, decodeAll, requireShape } from "./message-pack.ts";
 import { parseTransform, TRANSFORM_FIELDS, type Transform } from "./transform.ts";
 import { damaged, unsupported } from "./unreadable.ts";
+import { translateV1Obj, translateXlJson, V1Obj } from "./xl-json.ts";
 
 export interface Part {
   /** Relative to the directory of `xl.meta`. */
@@ -56,7 +57,9 @@ export interface StoredVersion {
 }
 
 const MAGIC = "XL2 ";
-const FILE_FORMAT = "1.3";
+const FILE_FORMATS: readonly string[] = ["1.0", "1.1", "1.2", "1.3"];
+/** The format 1.0 has this text instead of two numbers. */
+const FIRST_FORMAT = "1   ";
 /** The two format numbers of the list of versions. The known formats differ only in fields that are not read here. */
 const HEADER_FORMATS: readonly unknown[] = [2, 3];
 const ENTRY_FORMATS: readonly unknown[] = [1, 2, 3];
@@ -68,6 +71,8 @@ const BLOCK_BYTES_MAX = 16 * 1024 * 1024;
 const INTERNAL = "x-minio-internal-";
 const INLINE = `${INTERNAL}inline-data`;
 const CHECKSUM = `${INTERNAL}crc`;
+/** It marks a hidden entry, which only reminds MinIO to delete replaced content from another tier. */
+const FREE_VERSION = `${INTERNAL}free-version`;
 /** Internal keys that do not change the meaning of the content. */
 const HARMLESS: ReadonlySet<string> = new Set([
   INLINE,
@@ -76,7 +81,10 @@ const HARMLESS: ReadonlySet<string> = new Set([
   `${INTERNAL}erasure-upgraded`,
   // MinIO adds an index to a ZIP file when a client reads a member of it.
   ...["archive-type", "archive-info"].map((name) => INTERNAL + name),
+  // These remain from healing, from a move between pools, and from replacing a version that might have been tiered.
+  ...["healing", "data-mov", "tier-free-versionid", "tier-free-marker"].map((name) => INTERNAL + name),
   // These record whether the version has reached another server, or came from one.
+  "x-amz-replication-status",
   ...["replication-status", "replication-timestamp", "replica-status", "replica-timestamp"].map((name) => INTERNAL + name),
   ...["actual-size", "tagging-timestamp", "objectlock-legalhold-timestamp", "objectlock-retention-timestamp"].map(
     (name) => INTERNAL + name,
@@ -127,68 +135,123 @@ const ObjectEntry = v.object({
 const Entry = v.variant("Type", [
   v.object({ Type: v.literal(1), V2Obj: ObjectEntry }),
   v.object({ Type: v.literal(2), DelObj: v.object(Common) }),
+  v.object({ Type: v.literal(3), V1Obj }),
 ]);
+const EarlyList = v.object({ Versions: v.array(v.unknown()) });
 const RawHeaders = v.object({ V2Obj: v.object({ MetaUsr: v.record(v.string(), Bytes) }) });
 const InlineContents = v.optional(v.record(v.string(), Bytes), {});
 
 /** Whether the file of a part exists. */
 type HasFile = (part: Part) => boolean;
 
+/** Decodes one entry of the list of versions. */
+type EncodedEntry = (stringsAs: "text" | "bytes") => unknown;
+type Contents = Readonly<Record<string, Uint8Array>>;
+type Fields = v.InferOutput<typeof ObjectEntry>;
+
 /** The versions, oldest first. @throws QdfsError CORRUPT: it is damaged; WRONG_STATE: only MinIO can read it */
 export function parseXlMeta(file: Buffer, hasFile: HasFile = () => false): readonly StoredVersion[] {
-  if (file.length < 8 || file.toString("latin1", 0, 4) !== MAGIC) throw damaged("xl.meta does not begin with XL2");
-  const format = `${file.readUInt16LE(4)}.${file.readUInt16LE(6)}`;
-  if (format !== FILE_FORMAT) throw unknownFormat(format);
+  if (file.toString("latin1", 0, 1) === "{") return [legacyVersionOf(translateXlJson(file.toString()), hasFile)];
+  if (file.length < 8 || file.toString("latin1", 0, 4) !== MAGIC) throw damaged("its metadata does not begin with XL2");
+  const format = file.toString("latin1", 4, 8) === FIRST_FORMAT ? "1.0" : `${file.readUInt16LE(4)}.${file.readUInt16LE(6)}`;
+  if (!FILE_FORMATS.includes(format)) throw unknownFormat(format);
   // The decoder makes many views, and those of a Buffer are slower to make.
-  const body = new Uint8Array(file.buffer, file.byteOffset + 8, file.length - 8);
-  const [list, hash, inlineFormat = INLINE_FORMAT, inline] = decodeAll(body);
-  if (!(list instanceof Uint8Array) || hash !== Number(BigInt.asUintN(32, Bun.hash.xxHash64(list))))
-    throw damaged("the hash of xl.meta is wrong");
-  if (inlineFormat !== INLINE_FORMAT) throw damaged("the content in xl.meta has an unknown format");
-  const [headerFormat, entryFormat, count, ...pairs] = decodeAll(list);
-  if (!HEADER_FORMATS.includes(headerFormat) || !ENTRY_FORMATS.includes(entryFormat))
-    throw unknownFormat(`${format}.${requireShape(Count, headerFormat)}.${requireShape(Count, entryFormat)}`);
-  if (pairs.length / 2 !== count) throw damaged("xl.meta has a wrong number of versions");
-  const contents = requireShape(InlineContents, inline);
-  const versions = pairs
-    .filter((_, index) => index % 2 === 1)
-    .map((entry) => versionOf(requireShape(Bytes, entry), contents, hasFile));
+  const { list, contents } = splitBody(new Uint8Array(file.buffer, file.byteOffset + 8, file.length - 8), format);
+  const isIndexed = format === "1.3";
+  const entries = isIndexed ? indexedEntries(list) : earlyEntries(list);
+  const versions = entries.flatMap((entry) => versionOf(entry, contents, hasFile) ?? []);
   if (new Set(versions.map(({ id }) => id)).size < versions.length) throw damaged("two versions have the same ID");
-  return versions.reverse();
+  return isIndexed ? versions.reverse() : versions.sort((a, b) => Number(a.modifiedAtNs - b.modifiedAtNs));
 }
 
-function versionOf(encoded: Uint8Array, contents: Readonly<Record<string, Uint8Array>>, hasFile: HasFile): StoredVersion {
-  const entry = requireShape(Entry, decodeAll(encoded)[0]);
-  const { ID, MTime: modifiedAtNs, MetaSys } = entry.Type === 1 ? entry.V2Obj : entry.DelObj;
-  const modifiedAtMs = Number(modifiedAtNs / NS_PER_MS);
-  const id = ID.some(Boolean) ? formatUuid(ID) : "null";
+/** The format 1.1 has added inline content, and 1.2 the hash. */
+function splitBody(body: Uint8Array, format: string): { list: Uint8Array; contents: Contents } {
+  if (format === "1.0") return { list: body, contents: {} };
+  const [list, ...rest] = decodeAll(body);
+  if (!(list instanceof Uint8Array)) throw damaged("xl.meta has no list of versions");
+  if (format !== "1.1" && rest.shift() !== Number(BigInt.asUintN(32, Bun.hash.xxHash64(list))))
+    throw damaged("the hash of xl.meta is wrong");
+  const [inlineFormat = INLINE_FORMAT, inline] = rest;
+  if (inlineFormat !== INLINE_FORMAT) throw damaged("the content in xl.meta has an unknown format");
+  return { list, contents: requireShape(InlineContents, inline) };
+}
+
+/** The entries of the format 1.3, newest first. */
+function indexedEntries(list: Uint8Array): readonly EncodedEntry[] {
+  const [headerFormat, entryFormat, count, ...pairs] = decodeAll(list);
+  if (!HEADER_FORMATS.includes(headerFormat) || !ENTRY_FORMATS.includes(entryFormat))
+    throw unknownFormat(`1.3.${requireShape(Count, headerFormat)}.${requireShape(Count, entryFormat)}`);
+  if (pairs.length / 2 !== count) throw damaged("xl.meta has a wrong number of versions");
+  return pairs.filter((_, index) => index % 2 === 1).map((entry) => (form) => decodeAll(requireShape(Bytes, entry), form)[0]);
+}
+
+/** The entries of the earlier formats, in no particular order. */
+function earlyEntries(list: Uint8Array): readonly EncodedEntry[] {
+  const decode = (form: "text" | "bytes"): readonly unknown[] => {
+    const [value, ...rest] = decodeAll(list, form);
+    if (rest.length > 0) throw damaged("xl.meta has a wrong number of versions");
+    return requireShape(EarlyList, value).Versions;
+  };
+  const decoded = { text: decode("text"), bytes: decode("bytes") };
+  return decoded.text.map((_, index) => (form) => decoded[form][index]);
+}
+
+/** Returns undefined for an entry that MinIO does not show. */
+function versionOf(encoded: EncodedEntry, contents: Contents, hasFile: HasFile): StoredVersion | undefined {
+  const entry = requireShape(Entry, encoded("text"));
+  if (entry.Type === 3) return legacyVersionOf(translateV1Obj(entry.V1Obj), hasFile);
+  if (entry.Type === 2) {
+    if (FREE_VERSION in entry.DelObj.MetaSys) return undefined;
+    requireHarmless(inLowerCase(entry.DelObj.MetaSys));
+    return { ...stampOf(entry.DelObj), content: undefined };
+  }
+  const isAscii = !Object.values(entry.V2Obj.MetaUsr).some((value) => /\P{ASCII}/u.test(value));
+  const fields = isAscii ? entry.V2Obj : { ...entry.V2Obj, MetaUsr: headersIn(encoded) };
+  const [stamp, directory] = [stampOf(fields), formatUuid(fields.DDir)];
+  // The first releases with inline content stored it under the name of the directory.
+  return { ...stamp, content: contentOf(fields, `${directory}/`, contents[stamp.id] ?? contents[directory], hasFile) };
+}
+
+/** The parts of such a version lie beside the metadata, until MinIO moves them into a directory for a later upload. */
+function legacyVersionOf(translated: unknown, hasFile: HasFile): StoredVersion {
+  const fields = requireShape(ObjectEntry, translated);
+  const beside = contentOf(fields, "", undefined, hasFile);
+  const moved = contentOf(fields, "legacy/", undefined, hasFile);
+  return { ...stampOf(fields), content: !beside.parts.some(hasFile) && moved.parts.some(hasFile) ? moved : beside };
+}
+
+function stampOf({ ID, MTime }: Pick<Fields, "ID" | "MTime">): Omit<StoredVersion, "content"> {
+  return { id: ID.some(Boolean) ? formatUuid(ID) : "null", modifiedAtMs: Number(MTime / NS_PER_MS), modifiedAtNs: MTime };
+}
+
+/** @param prefix precedes the names of the parts' files */
+function contentOf(fields: Fields, prefix: string, stored: Uint8Array | undefined, hasFile: HasFile): StoredContent {
+  const { EcIndex, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaSys, MetaUsr } = fields;
   const internal = inLowerCase(MetaSys);
-  requireHarmless([...internal.keys()]);
-  if (entry.Type === 2) return { id, modifiedAtMs, modifiedAtNs, content: undefined };
-  const { DDir, EcIndex, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaUsr } = entry.V2Obj;
+  requireHarmless(internal);
   if (PartNums.length !== PartSizes.length || PartSizes.reduce((sum, size) => sum + size, 0) !== sizeBytes)
     throw damaged("the sizes of its parts do not add up");
   const files = (): readonly Part[] =>
-    PartNums.map((number, index) => ({ file: `${formatUuid(DDir)}/part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
+    PartNums.map((number, index) => ({ file: `${prefix}part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
   // Older releases drop the inline flag when a client replaces the metadata. If there are files, the inline content is outdated.
-  const isInline = internal.has(INLINE) || (id in contents && !files().some(hasFile));
-  const inline = isInline ? (contents[id] ?? new Uint8Array()) : undefined;
+  const isInline = internal.has(INLINE) || (stored !== undefined && !files().some(hasFile));
+  const inline = isInline ? (stored ?? new Uint8Array()) : undefined;
   const parts = isInline ? [] : files();
-  const headers = inLowerCase(Object.values(MetaUsr).some((value) => /\P{ASCII}/u.test(value)) ? headersIn(encoded) : MetaUsr);
-  const coding = { code: codeOf(entry.V2Obj), recordedIndex: EcIndex ? EcIndex - 1 : undefined };
+  const headers = inLowerCase(MetaUsr);
+  const coding = { code: codeOf(fields), recordedIndex: EcIndex ? EcIndex - 1 : undefined };
   const content = { ...coding, sizeBytes, blockBytes, inline, parts, headers, checksum: internal.get(CHECKSUM) };
-  const transform = parseTransform(internal, entry.V2Obj);
-  if (transform === undefined) return { id, modifiedAtMs, modifiedAtNs, content };
+  const transform = parseTransform(internal, fields);
+  if (transform === undefined) return content;
   if (isInline && transform.parts.length > 1) throw damaged("the content in xl.meta has several parts");
   const decodedBytes = transform.parts.reduce((sum, part) => sum + part.sizeBytes, 0);
-  return { id, modifiedAtMs, modifiedAtNs, content: { ...content, transform, sizeBytes: decodedBytes } };
+  return { ...content, transform, sizeBytes: decodedBytes };
 }
 
 /**
  * `EcIndex` cannot be trusted: MinIO overwrites it with the drive's position when a client replaces the metadata. With one data
  * shard, all shards are equal, so no indexes are needed.
  */
-function codeOf({ EcM: k, EcN: m, EcDist }: v.InferOutput<typeof ObjectEntry>): StoredContent["code"] {
+function codeOf({ EcM: k, EcN: m, EcDist }: Fields): StoredContent["code"] {
   if (k === 1) return { k, m, indexes: [] };
   const indexes = EcDist.map((number) => number - 1);
   if (indexes.length !== k + m || indexes.toSorted((a, b) => a - b).some((index, at) => index !== at))
@@ -197,7 +260,9 @@ function codeOf({ EcM: k, EcN: m, EcDist }: v.InferOutput<typeof ObjectEntry>): 
 }
 
 /** An unknown field may stand for an unknown transform. The hashes would be valid, and the content would be copied as garbage. */
-function requireHarmless(keys: readonly string[]): void {
+function requireHarmless(internal: ReadonlyMap<string, Uint8Array>): void {
+  // MinIO treats an empty state of tiering or of a deletion as none.
+  const keys = [...internal.keys()].filter((key) => internal.get(key)?.length !== 0 || !/transition|purgestatus/.test(key));
   const unknown = keys.filter((key) => !HARMLESS.has(key) && !TRANSFORM_FIELDS.includes(key) && !key.startsWith(RESYNCED));
   if (unknown.length === 0) return;
   const known = REFUSALS.find(([pattern]) => unknown.some((key) => pattern.test(key)));
@@ -205,8 +270,8 @@ function requireHarmless(keys: readonly string[]): void {
 }
 
 /** Decodes the headers as a gateway would. They may be Latin-1, which the decoder of MessagePack would silently garble. */
-function headersIn(encoded: Uint8Array): Readonly<Record<string, string>> {
-  const { MetaUsr } = requireShape(RawHeaders, decodeAll(encoded, "bytes")[0]).V2Obj;
+function headersIn(encoded: EncodedEntry): Readonly<Record<string, string>> {
+  const { MetaUsr } = requireShape(RawHeaders, encoded("bytes")).V2Obj;
   return Object.fromEntries(
     Object.entries(MetaUsr).map(([name, bytes]) => [name, headerText(Buffer.from(bytes).toString("latin1"))]),
   );

@@ -2,6 +2,7 @@
 import type { UnitTestBug } from "./planted-bug.ts";
 
 const REMOVE = "test/host/minio/remove.test.ts";
+const OBJECTS = "test/host/minio/unusual-objects.test.ts";
 const IN_PLACE = "test/host/minio/in-place.test.ts";
 
 export const MINIO_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
@@ -160,7 +161,7 @@ export const MINIO_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       {
         file: "src/host/minio/remove.ts",
         find: "for (const file of parts) remove",
-        replace: "for (const file of [join(object.directory, XL_META), ...parts]) remove",
+        replace: "for (const file of [metadataFileIn(object.directory), ...parts]) remove",
       },
     ],
     test: REMOVE,
@@ -171,14 +172,28 @@ export const MINIO_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [
       {
         file: "src/host/minio/remove.ts",
-        find: "remove(root, join(object.directory, XL_META), unlinkSync);",
+        find: "remove(root, metadataFileIn(object.directory), unlinkSync);",
         replace:
-          "for (const { path } of [...walk(root, item[0]), { path: item[0] }]) remove(root, join(root, path, XL_META), unlinkSync);",
+          "for (const { path } of [...walk(root, item[0]), { path: item[0] }]) remove(root, metadataFileIn(join(root, path)), unlinkSync);",
       },
     ],
     test: REMOVE,
   },
+  {
+    name: "minio-xl-json-overlooked",
+    wrong: "the records are deleted although an object with xl.json was not copied",
+    edits: [{ file: "src/host/minio/walk.ts", find: "entry.name === XL_JSON &&", replace: "false &&" }],
+    test: OBJECTS,
+  },
   // What is deleted from several drives.
+  {
+    name: "minio-xl-json-counts-as-absent",
+    wrong: "a shard is deleted as a remnant although the other drives have its object with xl.json",
+    edits: [
+      { file: "src/host/minio/directory.ts", find: "metadataFileIn(join(root, path))", replace: "join(root, path, XL_META)" },
+    ],
+    test: OBJECTS,
+  },
   {
     name: "minio-drives-removed-unasked",
     wrong: "a machine deletes MinIO's files without --remove-minio",
