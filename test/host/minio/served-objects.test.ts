@@ -89,7 +89,7 @@ test.if(LONG)("objects in earlier formats are read, also after MinIO has added v
   await call(minio, "PUT", "files?versioning", {}, VERSIONED.VersioningConfigXML);
   for (const { path, format, method, body } of objects) {
     expect((await call(minio, "GET", path)).text === body, path).toBe(true);
-    const added = method === "PUT" ? ["newer"] : [];
+    const added = method === "PUT" ? [`${body} again`] : [];
     await call(minio, method, path, {}, added[0]);
     // MinIO deletes an object whose metadata is JSON for good, even with versioning.
     const { status } = await send(minio, "GET", path, { query: "versionId=null" });
