@@ -5,7 +5,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { systemCodeOf } from "../local/local-failure.ts";
 import type { Drives } from "./drives.ts";
-import { XL_META } from "./walk.ts";
+import { XL_META } from "./metadata-file.ts";
 
 /** MinIO takes the next step of a change within this time. */
 const STEP_MS = 2_000;

@@ -195,6 +195,7 @@ class MetadataPass {
     try {
       // A bucket that was made with mkdir has no record.
       const stored = await this.#read(bucketRecordPath(name));
+      if (stored === undefined) refuseEarlySettings(drives, name);
       const record = stored === undefined ? { settings: {} } : parseBucketRecord(name, stored, onObstacle, this.#parts);
       const uncarried = await uncarriedSettings(new DirectoryBucket({ drives, record, pace, items: () => [] }), name);
       for (const { setting, why } of uncarried) onObstacle(settingObstacle(name, setting, why));
@@ -243,6 +244,13 @@ class MetadataPass {
     }
     return { ...counts, range: { startBytes, endBytes: this.#inventory.flush() } };
   }
+}
+
+/** Before June 2020, each setting was an object of its own. Later releases convert them into the record when they start. */
+function refuseEarlySettings(drives: Drives, bucket: string): void {
+  for (const { kind, path } of walkIfThere(drives, `${SYSTEM}/buckets/${bucket}`))
+    if (kind === "object" && /\.(json|xml)$/.test(path) && !isGone(readVoted(drives, path)))
+      throw unsupported("they have the format of MinIO before June 2020. Start a later MinIO once, which converts them");
 }
 
 /** A missing drive is an obstacle although the others may suffice, because it may merely be unmounted. */

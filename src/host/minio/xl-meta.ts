@@ -212,7 +212,7 @@ function versionOf(encoded: EncodedEntry, contents: Contents, hasFile: HasFile):
   return { ...stamp, content: contentOf(fields, `${directory}/`, contents[stamp.id] ?? contents[directory], hasFile) };
 }
 
-/** The parts of such a version lie beside the metadata, until MinIO moves them into a directory for a later upload. */
+/** The parts of such a version lie beside the metadata. Some releases move them into a directory at the next upload. */
 function legacyVersionOf(translated: unknown, hasFile: HasFile): StoredVersion {
   const fields = requireShape(ObjectEntry, translated);
   const beside = contentOf(fields, "", undefined, hasFile);

@@ -91,9 +91,10 @@ test.if(LONG)("objects in earlier formats are read, also after MinIO has added v
     expect((await call(minio, "GET", path)).text === body, path).toBe(true);
     const added = method === "PUT" ? [`${body} again`] : [];
     await call(minio, method, path, {}, added[0]);
-    // MinIO deletes an object whose metadata is JSON for good, even with versioning.
-    const { status } = await send(minio, "GET", path, { query: "versionId=null" });
-    expect(status, path).toBe(method === "DELETE" && !format.startsWith("1.") ? 404 : 200);
+    // MinIO deletes an object with xl.json for good, even with versioning. After an upload, it keeps the old version but fails to
+    // find its parts, so only HEAD shows that it exists.
+    const { status } = await send(minio, "HEAD", path, { query: "versionId=null" });
+    expect(status, path).toBe(method === "DELETE" && format === "xl.json" ? 404 : 200);
     expect(await hashesOf(path), path).toEqual([...(status === 200 ? [body] : []), ...added].map((text) => Bun.hash(text)));
   }
 });

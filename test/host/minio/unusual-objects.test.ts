@@ -100,6 +100,22 @@ test("an old object that is damaged or too old stops the move by name", async ()
   expect(hasMinioObjects(join(minio.root, "bad"))).toBe(true);
 });
 
+test("a bucket whose settings MinIO has not converted stops the move by name", async () => {
+  const minio = new MinioWriter(newDir());
+  minio.bucket("converted");
+  for (const [bucket, name] of Object.entries({
+    converted: "policy.json",
+    early: "object-lock.xml",
+    plain: ".usage-cache.bin",
+  })) {
+    minio.object(`${bucket}/a`, { body: "a" });
+    minio.object(`.minio.sys/buckets/${bucket}/${name}`, { body: "setting" });
+  }
+  const obstacles: string[] = [];
+  await expect(copy(minio, obstacles)).rejects.toThrow("cannot be copied");
+  expect(obstacles).toEqual([expect.stringMatching(/^early: .*before June 2020/)]);
+});
+
 test("a key or a plain file with the name xl.json does not make its folder an object", () => {
   const minio = new MinioWriter(newDir());
   minio.object("files/a/xl.json", { body: "{}" });
