@@ -104,7 +104,7 @@ function isClosedNasFolder(root: string, path: string): boolean {
 
 /** Returns a reason if so many drives have failed that entries may be missing. */
 function readEntries(
-  { roots, sets }: Drives,
+  { roots, sets, isLive }: Drives,
   path: string,
   onEntry: (entry: Dirent, directory: string) => void,
 ): string | undefined {
@@ -124,5 +124,7 @@ function readEntries(
       if (hasFailed || why === undefined) why = reasonOf(asReadFailure(error, `${root}/${path}`));
       if (hasFailed) failedRoots.push(root);
     }
+  // A name that is not valid UTF-8 cannot be opened, although it exists.
+  if (isLive && failedRoots.length === 0 && !path.includes("\ufffd")) return undefined;
   return wasRead && (failedRoots.length === 0 || sets.every((set) => hasQuorum(set, failedRoots))) ? undefined : why;
 }
