@@ -97,6 +97,9 @@ test.if(isLinux)("the image's entry point prepares each volume of a list, and no
   ]);
   expect((await start(["--region", "eu", "data", "--bucket", "app"])).slice(0, -1)).toEqual([join(process.cwd(), "data")]);
   expect((await start(["-S", "/certs", "-C", "/config", "/data1"])).slice(0, -1)).toEqual(["/data1"]);
+  // Beside a running MinIO, only its formatted drives get a directory.
+  const { root } = new MinioWriter(join(dir.path, "minio"));
+  expect((await start(["--prepare", root, `${root}/typo`, "/data2", "--backup-to=/data3"])).slice(0, -1)).toEqual([root]);
 });
 
 test.if(isLinux)("the image's entry point finds root's certs/CAs without a certificate of the server", async () => {

@@ -37,10 +37,15 @@ function adviseRootless({ uid, uidMap }: ProcessContext): string | undefined {
   return `this is a rootless container: mount files that belong to your user on the host${flag}. With SELinux, add :z to the volume`;
 }
 
-/** `command` is what root can run to grant the access. By default, it changes the owner of the whole directory. */
+/**
+ * By default, the advice changes the owner of the whole directory. On a volume whose other files must keep their owners,
+ * `command` is what root can run instead.
+ */
 export function adviseWriteAccess(directory: string, command?: string, context: ProcessContext = readContext()): string {
   const { uid, gid, isInPod } = context;
   const cure = command ?? shellCommand`chown -R ${`${uid}:${gid}`} ${directory}`;
+  // With fsGroup, Kubernetes would change the group and the mode of every file on the volume.
+  if (isInPod && command !== undefined) return `run this as root, in an init container that mounts the volume: ${command}`;
   if (isInPod)
     return `set \`fsGroup: ${gid}\` in the pod's securityContext. For hostPath or NFS, run this with the node's path instead: ${cure}`;
   return adviseRootless(context) ?? `let the user of this process write there. As root (${ON_THE_HOST}), run: ${cure}`;

@@ -29,6 +29,12 @@ test.each([
   expect(adviseReadAccess("/a b", context)).toMatch(cure);
 });
 
+test.each([false, true])("the advice for a shared volume changes no owner of other files (in a pod: %p)", (isInPod) => {
+  const advice = adviseWriteAccess("/data/.qdfs", "install -d -o 1000 /data/.qdfs", { ...DOCKER, isInPod });
+  expect(advice).toEndWith("install -d -o 1000 /data/.qdfs");
+  expect(advice).not.toMatch(/chown|fsGroup/);
+});
+
 test("a directory that cannot be entered is told from a missing one", () => {
   const exists = (path: string): boolean => ["/run/", "/run/.", "/run/closed/"].includes(path);
   expect(findClosedDirectory("/run/closed/below/key", exists)).toBe("/run/closed");
