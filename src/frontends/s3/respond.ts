@@ -59,6 +59,7 @@ export async function respond(
   onChecked();
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = withUsualSpelling({ ...lengthOf(answer, method), ...sendable(answer.headers) });
+  if (answer.statusText !== undefined) response.statusMessage = answer.statusText;
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
   response.writeHead(answer.status, isAsked && socket.liftLimits() ? headers : { ...headers, Connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.

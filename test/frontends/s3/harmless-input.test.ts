@@ -215,3 +215,12 @@ test("an expiration date is refused only if it is new, past and not at midnight"
   expect((await put(misread, "2020-01-01T12:00:00Z")).status).toBe(400);
   expect((await put(misread, "2020-01-01", "2140-01-01T12:00:00Z")).status).toBe(200);
 });
+
+test.each([
+  ["global", 200],
+  ["account-regional", 501],
+  ["unknown", 400],
+])("a new bucket in the namespace %s gets %d", async (namespace, status) => {
+  expect((await s3.send("PUT", `/${namespace}`, "", { "x-amz-bucket-namespace": namespace })).status).toBe(status);
+  expect((await s3.send("HEAD", `/${namespace}`)).status).toBe(status === 200 ? 200 : 404);
+});

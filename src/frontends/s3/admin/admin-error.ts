@@ -84,5 +84,8 @@ export function asAdminError(thrown: unknown): AdminError | undefined {
 export function adminRefusal(thrown: unknown, Resource: string, RequestId: string): S3Response {
   const { status, code: Code, message } = asAdminError(thrown) ?? asS3Error(thrown);
   const body = JSON.stringify({ Code, Message: message.slice(0, MESSAGE_CHARS_MAX).toWellFormed(), Resource, RequestId });
-  return { status, headers: { "content-type": "application/json", "x-amz-request-id": RequestId }, body };
+  const answer = { status, headers: { "content-type": "application/json", "x-amz-request-id": RequestId }, body };
+  if (Code !== "NotImplemented") return answer;
+  // For traces and exports, mc discards the body of an error before it parses it. It keeps only the status line.
+  return { ...answer, statusText: `Not Implemented: ${message.slice(0, MESSAGE_CHARS_MAX).replace(/[^ -~]/g, "?")}` };
 }

@@ -5,7 +5,7 @@ import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { LISTINGS } from "../../iam/policy/actions.ts";
 import { OWNER } from "../../s3-protocol/attributes.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { invalidValue, type S3Code, S3Error } from "../../s3-protocol/s3-error.ts";
+import { invalidValue, refused, type S3Code, S3Error } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
 import { isTrue, oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -20,6 +20,9 @@ const BUCKETS_LISTED_MAX = 10_000;
 export async function createBucket(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   const { bucket } = request;
+  const namespace = oneOf("x-amz-bucket-namespace", header(call, "x-amz-bucket-namespace"), ["global", "account-regional"]);
+  // That namespace promises that no other account can ever take the bucket's name.
+  if (namespace === "account-regional") throw refused("the bucket namespace account-regional", " Use the namespace global.");
   const ownership = oneOf("x-amz-object-ownership", header(call, "x-amz-object-ownership"), OWNERSHIPS);
   const isListed = publishes(call, header(call, "x-amz-acl"), { ownership });
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));

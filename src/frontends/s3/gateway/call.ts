@@ -75,6 +75,8 @@ export interface Call extends ClusterAccess {
 export interface S3Response {
   /** Default: 200. */
   readonly status?: number;
+  /** The text of the status line, in printable ASCII. Default: the usual text for the status. */
+  readonly statusText?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** XML, or the bytes of an object. Each piece is valid only until the next one is requested. */
   readonly body?: string | AsyncIterable<Uint8Array>;

@@ -146,7 +146,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   CreateBucket: {
     route: "PUT /bucket",
     handler: createBucket,
-    headers: [...ACL_HEADERS, "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
+    headers: [...ACL_HEADERS, "x-amz-bucket-namespace", "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
     xml: xmlShape(`CreateBucketConfiguration(LocationConstraint Tags(${TAG}))`),
   },
   HeadBucket: { route: "HEAD /bucket", action: "ListBucket", handler: headBucket, isCached: true },
