@@ -266,7 +266,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   metrics(): string {
-    return this.#parts.metrics.metrics(this.#parts.housekeeping.freeBytes);
+    return this.#parts.metrics.metrics(this.#parts.housekeeping);
   }
 
   // ------------------------------------------------------------------------------------------------ SessionHandler

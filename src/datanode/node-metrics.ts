@@ -55,7 +55,7 @@ export class NodeMetrics {
   }
 
   /** The text of /metrics, in the Prometheus exposition format. */
-  metrics(freeBytes: number): string {
+  metrics({ freeBytes, fileSystem }: DiskCheck): string {
     const { files, bytes } = this.#parts.store.usage();
     const { clusterTime } = this.#parts;
     const clockAheadSec = (clusterTime.report().systemMs - clusterTime.nowMs()) / 1_000;
@@ -99,6 +99,11 @@ export class NodeMetrics {
     const { commitTimes, commitSizes } = this.#parts.replica;
     return [
       ...lines.map(([name, help, value]) => metric(name, help, [["", value]])),
+      metric(
+        "qdfs_file_system_used_bytes",
+        "Bytes that all programs use on the disk. DataNodes of one machine share their space if the device is the same.",
+        fileSystem ? [[`{device="${fileSystem.device}"}`, fileSystem.usedBytes]] : [],
+      ),
       this.#parts.dispatcher.operations.metrics(),
       durations("qdfs_commit_duration_seconds", "Duration of database commits, including the disk flush.", [["", commitTimes]]),
       amounts("qdfs_commit_requests", "Number of requests per database commit.", [["", commitSizes]]),

@@ -1,12 +1,14 @@
-/** Prometheus' own checker, from the PATH or else from Debian's package, which is only unpacked. */
-import { existsSync, mkdirSync } from "node:fs";
+/** Prometheus and its checker, from the PATH or else from Debian's packages, which are only unpacked. */
+import { mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
 const DIRECTORY = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-promtool");
-/** Debian 12 has the program in the server's package. Where it has a package of its own, that one is taken. */
+/** Debian 12 has promtool in the server's package. Where it has a package of its own, that one is taken. */
 const UNPACK = `
-  download() { apt-get download promtool || apt-get download prometheus; }
+  exec 9>lock && flock 9
+  [ ! -e "usr/bin/$0" ] || exit 0
+  download() { apt-get download "$0" || apt-get download prometheus; }
   download || { flock /var/lib/apt apt-get update && download; }
   dpkg-deb -x prom*.deb . && rm prom*.deb`;
 
@@ -20,11 +22,14 @@ async function run(command: readonly string[], cwd: string, input = ""): Promise
 
 /** Rejects if promtool finds a mistake. Resolves with what it said. */
 export async function promtool(args: readonly string[], cwd: string, input?: string): Promise<string> {
-  const own = join(DIRECTORY, "usr/bin/promtool");
-  const found = Bun.which("promtool");
-  if (found === null && !existsSync(own)) {
-    mkdirSync(DIRECTORY, { recursive: true });
-    await run(["bash", "-euc", UNPACK], DIRECTORY);
-  }
-  return await run([found ?? own, ...args], cwd, input);
+  return await run([await installed("promtool"), ...args], cwd, input);
+}
+
+/** Returns the path of the program, and downloads it first if necessary. */
+export async function installed(program: "prometheus" | "promtool"): Promise<string> {
+  const found = Bun.which(program);
+  if (found !== null) return found;
+  mkdirSync(DIRECTORY, { recursive: true });
+  await run(["bash", "-euc", UNPACK, program], DIRECTORY);
+  return join(DIRECTORY, "usr/bin", program);
 }

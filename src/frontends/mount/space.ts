@@ -2,6 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { isOperatingFailure } from "../../core/base/errors.ts";
+import { diskBytesPerByte } from "../../core/cluster/capacity/storage.ts";
 import { totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import type { Clock } from "../../core/ports.ts";
 import { NodeState, type StatusReply } from "../../core/wire/messages.ts";
@@ -52,11 +53,10 @@ export class SpaceMeter {
   }
 
   #spaceOf({ nodes, policy, files }: StatusReply): Space {
-    const { k = 0, m = 0 } = this.#client.map.storage ?? {};
-    const diskBytesPerByte = k > 0 ? (k + m) / k : policy.n;
+    const overhead = diskBytesPerByte({ ...this.#client.map, policy });
     const up = nodes.filter(({ node }) => node.state !== NodeState.DOWN);
     const { usedBytes, roomBytes } = totalSpaceOf(up);
-    const totalBytes = Math.floor((usedBytes + roomBytes) / diskBytesPerByte);
-    return { totalBytes, freeBytes: Math.floor(roomBytes / diskBytesPerByte), files };
+    const totalBytes = Math.floor((usedBytes + roomBytes) / overhead);
+    return { totalBytes, freeBytes: Math.floor(roomBytes / overhead), files };
   }
 }

@@ -4,19 +4,24 @@
  */
 import { createHmac } from "node:crypto";
 import * as v from "valibot";
-import type { Client } from "../../client/client.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { mergeExpositions, metric } from "../../core/base/metrics/exposition.ts";
 import { isSameSecret } from "../../core/base/same-secret.ts";
-import type { Clock } from "../../core/ports.ts";
+import type { Clock, Timers } from "../../core/ports.ts";
 import { hasExpired } from "../iam/access-keys.ts";
 import type { Callers } from "../iam/callers.ts";
 import type { Arrival } from "../iam/condition-values.ts";
 import { isManager } from "../iam/managing.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
 import type { BucketMetrics, MinioVersion } from "./bucket-metrics.ts";
+import { askServers, type ClusterFigures, figuresOf, type Probes } from "./cluster-figures.ts";
+import { minioGroupsAt, minioMetrics } from "./minio-metrics.ts";
 
 /** With public metrics anybody may ask, so the servers are asked at most once in this time. */
 const CACHED_MS = 1_000;
+/** How many accepted tokens are remembered, and how long a scrape with one of them waits for the users to be read. */
+const ACCEPTED_TOKENS_MAX = 64;
+const RECHECK_MS = 2_000;
 
 const OF_CLUSTER: readonly string[] = [
   "/minio/v2/metrics/cluster",
@@ -44,12 +49,23 @@ export interface MetricsAccess {
 }
 
 interface Parts extends MetricsAccess {
-  readonly client: Pick<Client, "serverMetrics">;
+  readonly client: Probes;
+  /** The host whose servers run together with this gateway, as in S3Options. */
+  readonly machine: string | undefined;
+  /** The HOST:PORT by which MinIO's metrics name this gateway. */
+  readonly address: () => string;
   readonly callers: Callers;
   readonly buckets: BucketMetrics;
   readonly clock: Clock;
+  readonly timers: Timers;
   /** The metrics of the gateways on this port. Undefined: they cannot be collected now. */
   readonly own: () => Promise<string | undefined>;
+}
+
+interface Collected {
+  /** The metrics that have qdfs's own names. */
+  readonly text: string;
+  readonly figures: ClusterFigures;
 }
 
 interface TextAnswer {
@@ -73,7 +89,9 @@ const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.
 
 export class ClusterMetrics {
   readonly #parts: Parts;
-  #cached: { readonly text: Promise<string>; untilMs: number } | undefined;
+  /** The tokens that passed their last check, with the least recently used one first. */
+  readonly #accepted = new Set<string>();
+  #cached: { readonly result: Promise<Collected>; untilMs: number } | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -98,10 +116,7 @@ export class ClusterMetrics {
     if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
     if (path === OF_GATEWAY) return await this.ofGateway();
     const version = OF_BUCKETS.get(path);
-    const texts = await Promise.all([
-      OF_CLUSTER.includes(path) ? this.#ofCluster() : "",
-      version ? this.#parts.buckets.text(version) : "",
-    ]);
+    const texts = await Promise.all([this.#ofCluster(path), version ? this.#parts.buckets.text(version) : ""]);
     const text = texts.join("").trimEnd();
     return text === "" ? EMPTY_GROUP : { status: 200, text };
   }
@@ -112,7 +127,20 @@ export class ClusterMetrics {
     return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
   }
 
+  /** Without a quorum, the users cannot be read. Alerts matter most then, so a token keeps the result of its last check. */
   async #accepts(bearer: string, arrival: () => Arrival): Promise<boolean> {
+    const checked = this.#check(bearer, arrival).then((isValid) => {
+      if (isValid !== undefined) this.#accepted.delete(bearer);
+      if (isValid) this.#accepted.add(bearer);
+      const [oldest = ""] = this.#accepted;
+      if (this.#accepted.size > ACCEPTED_TOKENS_MAX) this.#accepted.delete(oldest);
+    });
+    await (this.#accepted.has(bearer) ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
+    return this.#accepted.has(bearer);
+  }
+
+  /** Returns undefined if the token's signer cannot be looked up now. */
+  async #check(bearer: string, arrival: () => Arrival): Promise<boolean | undefined> {
     const { token, callers, clock } = this.#parts;
     if (token !== undefined && isSameSecret(bearer, token)) return true;
     // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
@@ -130,31 +158,40 @@ export class ClusterMetrics {
         !hasExpired(caller, clock.wallMs()) && (caller.owner === undefined || caller.rights?.prefixes.includes("/") === true)
       );
     } catch (error) {
-      if (error instanceof S3Error) return false;
+      if (error instanceof S3Error) return error.code === "ServiceUnavailable" ? undefined : false;
       throw error;
     }
   }
 
-  async #ofCluster(): Promise<string> {
+  async #ofCluster(path: string): Promise<string> {
+    const groups = minioGroupsAt(path);
+    const hasOwnNames = OF_CLUSTER.includes(path);
+    if (groups.length === 0 && !hasOwnNames) return "";
+    const { text, figures } = await this.#recent();
+    return (hasOwnNames ? text : "") + minioMetrics(groups, figures, this.#parts.address());
+  }
+
+  async #recent(): Promise<Collected> {
     const { clock } = this.#parts;
-    if (this.#cached !== undefined && clock.monotonicMs() < this.#cached.untilMs) return await this.#cached.text;
-    const cached = { text: this.#collect(), untilMs: Number.POSITIVE_INFINITY };
+    if (this.#cached !== undefined && clock.monotonicMs() < this.#cached.untilMs) return await this.#cached.result;
+    const cached = { result: this.#collect(), untilMs: Number.POSITIVE_INFINITY };
     this.#cached = cached;
-    return await cached.text.finally(() => {
+    return await cached.result.finally(() => {
       cached.untilMs = clock.monotonicMs() + CACHED_MS;
     });
   }
 
-  async #collect(): Promise<string> {
-    const [servers, own = ""] = await Promise.all([this.#parts.client.serverMetrics(), this.#parts.own()]);
+  async #collect(): Promise<Collected> {
+    const [answers, own = ""] = await Promise.all([askServers(this.#parts.client), this.#parts.own()]);
+    const servers = answers.metrics;
     const answered = [...servers].flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const]));
     const all = [...answered, ["gateway", own] as const];
-    return (
+    const text =
       metric(
         "qdfs_server_scraped",
         "In the metrics of the whole cluster: 1 if the server gave the gateway its metrics, 0 if it did not answer.",
         [...servers].map(([name, text]) => [`{server="${name}"}`, text === undefined ? 0 : 1]),
-      ) + mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]))
-    );
+      ) + mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]));
+    return { text, figures: figuresOf(answers, this.#parts.machine) };
   }
 }

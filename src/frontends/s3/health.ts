@@ -19,7 +19,7 @@ function readableWith(answering: ReadonlySet<NodeNumber>): (of: Configuration) =
   return ({ sets }) => sets.every(({ nodes, r }) => nodes.filter((node) => answering.has(node)).length >= r);
 }
 
-const canReadAll: Condition = (map, answering) =>
+export const canReadAll: Condition = (map, answering) =>
   map.partitions.length > 0 && map.partitions.every(readableWith(answering)) && !lacksShards(map, answering);
 
 /**
@@ -30,7 +30,7 @@ const canReadSome: Condition = (map, answering) =>
   canReadAll(map, answering) ||
   (2 * answering.size >= map.nodes.filter((node) => !isGone(node)).length && map.partitions.some(readableWith(answering)));
 
-const canWriteAll: Condition = (map, answering) =>
+export const canWriteAll: Condition = (map, answering) =>
   canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
 
 /** The condition must also hold without the DataNodes of this machine. */

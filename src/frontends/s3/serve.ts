@@ -28,7 +28,7 @@ import { parseAddressRange } from "../../core/base/address-range.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { assert, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
-import { hostOf } from "../../core/cluster/map/hosts.ts";
+import { hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/messages.ts";
@@ -266,6 +266,7 @@ class S3Listener {
   readonly #secure: SecureServer | undefined;
   #validity: ReturnType<typeof validityOf> | undefined;
   // The remaining fields are set as soon as the port is bound.
+  #port = 0;
   #notifiers: readonly Notifier[] = [];
   #loop: EventLoopWatch | undefined;
   #guard: ConnectionGuard | undefined;
@@ -288,7 +289,10 @@ class S3Listener {
       client,
       callers: gateway.callers,
       clock: runtime.clock,
+      timers: runtime.timers,
       buckets: this.#buckets,
+      machine: options.machine,
+      address: () => formatAddress(options.machine ?? (isWildcard(options.host) ? "127.0.0.1" : options.host), this.#port),
       own: () => this.#portMetrics(),
     });
     this.#routes = { options, gateway, health, clusterMetrics };
@@ -309,6 +313,7 @@ class S3Listener {
       metrics: () => this.#ownMetrics(),
     });
     const port = await listenOn(this.#server, this.#options, runtime.timers, siblings);
+    this.#port = port;
     this.#loop = new EventLoopWatch(runtime);
     this.#guard = new ConnectionGuard(runtime, port);
     if (isFirstOnPort(this.#options)) {

@@ -4,6 +4,8 @@ import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { mergeExpositions } from "../../../src/core/base/metrics/exposition.ts";
+import { ClusterMetrics } from "../../../src/frontends/s3/cluster-metrics.ts";
+import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
 import { ServedS3 } from "./served.ts";
 
 const scrape = ({ gateway }, bearer?) =>
@@ -19,6 +21,8 @@ async function expectAllServers(answer) {
   for (const server of ["sn-1", "dn-1"]) expect(text).toContain(`qdfs_server_scraped{server="${server}"} 1\n`);
   for (const server of ["sn-1", "dn-1", "gateway"]) expect(text).toContain(`\nprocess_cpu_seconds_total{server="${server}"} `);
   expect(text).toContain('qdfs_node_up{server="sn-1",node="dn-1"');
+  expect(text).toContain(`\nminio_cluster_health_status{server="${new URL(answer.url).host}"} 1\n`);
+  expect(text).toMatch(/^minio_cluster_capacity_usable_free_bytes\S+ [1-9]/m);
   expect(text.match(/^# TYPE process_cpu_seconds_total/gm)).toHaveLength(1);
 }
 
@@ -32,12 +36,29 @@ test("the metrics need a token that was signed with a secret key", async () => {
     expect([bearer, (await scrape(s3, bearer)).status]).toEqual([bearer, 403]);
 });
 
+test("while the users cannot be read, a token keeps the result of its last check", async () => {
+  const failing = (code) => () => Promise.reject(new S3Error(code, "failed"));
+  const known = async () => ({ caller: { kind: "key" }, secret: "secret" });
+  const callers = { identify: known };
+  const { clock, timers } = realRuntime("warn");
+  const metrics = new ClusterMetrics({ callers, clock, timers, own: async () => "" });
+  const claims = { sub: "chief", iss: "prometheus", exp: Date.now() / 1000 + 3600 };
+  const statusWith = async (identify, secret = "secret") => {
+    callers.identify = identify;
+    return (await metrics.answer("GET", "/minio/v2/metrics/node", () => ({}), `Bearer ${webToken(secret, claims)}`)).status;
+  };
+  const unreadable = failing("ServiceUnavailable");
+  expect([await statusWith(unreadable), await statusWith(known), await statusWith(unreadable)]).toEqual([403, 200, 200]);
+  expect(await statusWith(unreadable, "another secret")).toBe(403);
+  expect([await statusWith(failing("InvalidAccessKeyId")), await statusWith(unreadable)]).toEqual([403, 403]);
+});
+
 test("every job of `mc admin prometheus generate` can be scraped, and only with the token", async () => {
   await using s3 = await ServedS3.start({ metricsAccess: { token: "right" } });
   const get = (path, token) => fetch(`${s3.gateway.endpoint}/minio/${path}`, { headers: { authorization: `Bearer ${token}` } });
   for (const path of ["metrics/v3", "metrics/v3/cluster"])
     expect(await (await get(path, "right")).text()).toContain("qdfs_cluster_ok");
-  for (const path of ["v2/metrics/resource", "metrics/v3/system"]) {
+  for (const path of ["v2/metrics/resource", "metrics/v3/system/cpu"]) {
     const answer = await get(path, "right");
     expect([answer.status, await answer.text()]).toEqual([200, expect.stringMatching(/^# .*\/minio\/v2\/metrics\/cluster/)]);
     expect((await get(path, "wrong")).status).toBe(403);

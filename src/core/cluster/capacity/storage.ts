@@ -38,6 +38,11 @@ export function directCodeFor(map: ClusterMap, sizeBytes: number): Code | undefi
   return code && sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes) ? code : undefined;
 }
 
+/** The disk space that one byte of a large file takes, with its copies or its parity. */
+export function diskBytesPerByte({ storage, policy }: Pick<ClusterMap, "storage" | "policy">): number {
+  return storage?.k ? (storage.k + storage.m) / storage.k : policy.n;
+}
+
 export function isSameCode(a: Code, b: Code | null | undefined): boolean {
   return a.k === b?.k && a.m === b.m;
 }

@@ -3,7 +3,7 @@
 import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
-import { formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
+import { diskBytesPerByte, formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
 import { canHoldBytes, totalSpaceOf } from "../../../core/cluster/capacity/total-space.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
@@ -69,9 +69,8 @@ export function statusOf(observations: Observations): Status {
 function capacityOf({ map, status }: Observations): Status["capacity"] {
   const up = status?.nodes.filter(({ node, version }) => node.state !== NodeState.DOWN && version !== "") ?? [];
   if (up.length === 0) return null;
-  const { k = 0, m = 0 } = map.storage ?? {};
   const total = totalSpaceOf(up);
-  const roomBytes = Math.floor(total.roomBytes / (k > 0 ? (k + m) / k : map.policy.n));
+  const roomBytes = Math.floor(total.roomBytes / diskBytesPerByte(map));
   return { ...total, capacityBytes: total.usedBytes + total.roomBytes, roomBytes, nodes: up.length };
 }
 
