@@ -11,6 +11,7 @@ import { openAuditLog } from "../adapters/storage/files/audit-files.ts";
 import { diskSpace } from "../adapters/storage/files/disk-space.ts";
 import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
+import { residentReader } from "../adapters/storage/files/resident-read.ts";
 import { volumeOf } from "../adapters/storage/files/volume.ts";
 import { withDamageAdvice } from "../adapters/storage/salvage-advice.ts";
 import { watchMissingLogNotes } from "../adapters/storage/sqlite/missing-log.ts";
@@ -19,6 +20,7 @@ import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
 import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
+import { localShardConnections } from "../adapters/transport/http/local-shards.ts";
 import { type PageHandler, portOf, startHttpServer } from "../adapters/transport/http/server.ts";
 import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
 import { ownHosts } from "../adapters/transport/own-hosts.ts";
@@ -188,12 +190,13 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       runtime.log.warn(
         "--weight has no effect, because the weights of this cluster follow the disk sizes. See `qdfs help weights`",
       );
+    const connections = localShardConnections({ http: addresses.http, dataDir: dataDir.path }, runtime.timers, residentReader());
     const node = new DataNode({
       runtime,
       store,
       files,
       sessions: (counter, hello, disks) => new WebSocketSessionDialer(runtime, counter, hello, disks, credentials),
-      bulk: new HttpBulkClient(runtime, credentials, undefined, ownCluster),
+      bulk: new HttpBulkClient(runtime, credentials, connections, ownCluster),
       supernodes,
       joined,
       self: dataDir.identity.node,

@@ -14,35 +14,42 @@ import type { SharedBodies } from "./shared-bodies.ts";
 const PROBE = new Uint8Array(1);
 
 export class CachedChunkConnections extends HttpConnections {
-  readonly #isLocal: (http: string) => boolean;
+  readonly #isLocal: (http: string, target: string) => boolean;
+  readonly #acceptsPath: (http: string, path: string) => boolean;
   readonly #read: ReadResident | undefined;
   readonly #bodies: SharedBodies | undefined;
 
   /** Without `read`, which a sandbox may forbid, reads use the socket. Writes still use `bodies`. */
-  constructor(isLocal: (http: string) => boolean, read: ReadResident | undefined, bodies?: SharedBodies) {
+  constructor(
+    isLocal: (http: string, target: string) => boolean,
+    read: ReadResident | undefined,
+    bodies?: SharedBodies,
+    acceptsPath: (http: string, path: string) => boolean = () => true,
+  ) {
     super();
     this.#isLocal = isLocal;
+    this.#acceptsPath = acceptsPath;
     this.#read = read;
     this.#bodies = bodies;
   }
 
   override async send(link: Link, request: HttpRequest, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
     const send = (sent: HttpRequest): Promise<HttpReply> => super.send(link, sent, allocate, signal);
-    if (!this.#isLocal(link.http)) return await send(request);
+    if (!this.#isLocal(link.http, request.target)) return await send(request);
     if (request.body !== undefined) return await (this.#bodies?.put(link.http, request, send) ?? send(request));
     if (this.#read === undefined) return await send(request);
     const headers = `${request.headers}${ACCEPT_CACHED_HEADER}: 1\r\n`;
     const reply = await send({ ...request, headers });
     if (reply.status !== FILE_STATUS) return reply;
-    const body = this.#copy(Buffer.from(reply.body).toString(), request, allocate);
+    const body = this.#copy(link.http, Buffer.from(reply.body).toString(), request, allocate);
     return body === undefined ? await send(request) : { status: 200, body };
   }
 
   /** Returns undefined if the answer names another file than the chunk's, or if the bytes are not in the page cache. */
-  #copy(answer: string, { target, onCached }: HttpRequest, allocate: Allocate): Uint8Array | undefined {
+  #copy(http: string, answer: string, { target, onCached }: HttpRequest, allocate: Allocate): Uint8Array | undefined {
     const [, size, start, path] = /^(\d{1,15}) (\d{1,15}) (\/[^\0]+)$/.exec(answer) ?? [];
     const read = (bytes: Uint8Array): boolean => path !== undefined && this.#read?.(path, Number(start), bytes) === true;
-    if (!path?.endsWith(`/${parseChunkPath(target)?.chunk}`) || !read(PROBE)) return undefined;
+    if (!path?.endsWith(`/${parseChunkPath(target)?.chunk}`) || !this.#acceptsPath(http, path) || !read(PROBE)) return undefined;
     if (onCached !== undefined) {
       onCached(read);
       return NO_BYTES;

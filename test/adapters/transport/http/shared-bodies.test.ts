@@ -96,6 +96,21 @@ describe.if(process.platform === "linux")("shared bodies", () => {
     expect(node.openFiles()).toBe(0);
   });
 
+  test("are copied once for all replicas", async () => {
+    using node = started();
+    expect((await Promise.all([node.put(), node.put(), node.put()])).flat()).toEqual(["memory", "memory", "memory"]);
+    expect([node.secrets.size, node.openFiles()]).toEqual([1, 1]);
+  });
+
+  test("stay readable for the other replicas if one request fails, and are not reused then", async () => {
+    using node = started();
+    const failing = node.put(BYTES, () => {
+      throw new Error("aborted");
+    });
+    expect(await Promise.all([failing.catch(String), node.put()])).toEqual(["Error: aborted", ["memory"]]);
+    expect([node.secrets.size, node.openFiles()]).toEqual([1, 0]);
+  });
+
   test("stay within their limit, and idle files make room for a larger one", async () => {
     using node = started();
     const outcomes = await Promise.all([1, 2, 3].map(() => node.put(randomBytes(BYTES.length))));
