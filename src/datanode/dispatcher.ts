@@ -339,9 +339,8 @@ export class Dispatcher {
         },
       },
       vouch: {
-        admit: ({ shards, verify }) => checkShards(shards, verify ? 1 : undefined),
-        run: (vouch, reply) =>
-          this.#answerLater(parts.stripes.shards.vouch(vouch), (missing) => reply({ vouched: { missing } }), reply),
+        admit: ({ shards, verify, fingerprintKey }) => checkShards(shards, verify || fingerprintKey ? 1 : undefined),
+        run: (vouch, reply) => this.#answerLater(parts.stripes.shards.answer(vouch), (vouched) => reply({ vouched }), reply),
       },
       needs: {
         admit: ({ shards }) => checkShards(shards),

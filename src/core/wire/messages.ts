@@ -778,6 +778,18 @@ export interface Inspected {
   readonly held: boolean;
   /** absent if it has only a copy */
   readonly stripe: Stripe | null;
+  /** present if it has hashed its copy recently */
+  readonly knownDigest?: KnownDigest | null;
+}
+
+/** The SHA-256 of any bytes that have this fingerprint (P44). */
+export interface KnownDigest {
+  /** in hex */
+  readonly digest: string;
+  /** random; the key of the fingerprint is this text, followed by the digest */
+  readonly key: string;
+  /** see src/core/erasure/fingerprint.ts */
+  readonly fingerprint: string;
 }
 
 /** A writer has stored all shards of a new chunk, and sends their stripe instead of the bytes (P57). The answer is Noted. */
@@ -815,11 +827,15 @@ export interface Vouch {
   readonly encoding?: boolean;
   /** Nobody has asked for this work, and it is not urgent. So the shards must not cause automatic purging. */
   readonly sparesTrash?: boolean;
+  /** The holder reads the only shard, and answers with its fingerprint under this key (P58). */
+  readonly fingerprintKey?: string;
 }
 
 export interface Vouched {
   /** indexes of those that it lacks, or knows to be damaged */
   readonly missing: readonly number[];
+  /** absent if none was requested, or if the shard could not be read intact */
+  readonly fingerprint?: string;
 }
 
 /** A holder asks a replica whether the replica's stripes still need these shards on that holder (P42). */
@@ -3363,6 +3379,7 @@ export interface Messages {
   readonly Stripe: Stripe;
   readonly Inspect: Inspect;
   readonly Inspected: Inspected;
+  readonly KnownDigest: KnownDigest;
   readonly RecordStripe: RecordStripe;
   readonly RecordedStripe: RecordedStripe;
   readonly Vouch: Vouch;

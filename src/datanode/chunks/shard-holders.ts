@@ -3,12 +3,13 @@
  * fetches shards, and reassembles chunks from them.
  */
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
-import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, nodeOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
+import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint.ts";
 import { readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../core/ports.ts";
@@ -116,6 +117,20 @@ export class Holders {
       if (!isOperatingFailure(error)) throw error;
     }
     return undefined;
+  }
+
+  /**
+   * Whether a holder has exactly these bytes as its shard. Undefined if the node cannot provide the shard now. The shard is
+   * fetched unless the holder's fingerprint matches. Older DataNodes send none.
+   */
+  async hasBytes(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<boolean | undefined> {
+    const { peers, runtime } = this.#parts;
+    if (!this.isUp(node)) return undefined;
+    const vouch = { shards: [shard], verify: false, fingerprintKey: newFingerprintKey(runtime.random) };
+    const answer = await peers.call(node, 0, { vouch }, CONTROL_CALL_MS).catch(ignoreFailure);
+    if (answer?.vouched?.fingerprint === fingerprintOf(bytes, vouch.fingerprintKey)) return true;
+    const stored = await this.fetch(node, shard);
+    return stored && Buffer.compare(stored, bytes) === 0;
   }
 
   /**

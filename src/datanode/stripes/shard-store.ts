@@ -14,9 +14,10 @@ import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
+import { fingerprintOf } from "../../core/erasure/fingerprint.ts";
 import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
 import type { OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
-import type { Vouch } from "../../core/wire/messages.ts";
+import type { Vouch, Vouched } from "../../core/wire/messages.ts";
 import { checksumOfShard, chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";
@@ -157,6 +158,20 @@ export class ShardStore {
     for (const shard of verify ? shards : [])
       if (!(await this.verify(shard))) throw new QdfsError("OVERLOADED", `shard ${shard} cannot be verified now`);
     return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
+  }
+
+  /** Answers a replica's request: vouches for the shards, and adds a fingerprint if it asks for one. @throws as `vouch` */
+  async answer(request: Vouch): Promise<Vouched> {
+    const {
+      shards: [shard],
+      fingerprintKey,
+    } = request;
+    const missing = await this.vouch(request);
+    if (!fingerprintKey || shard === undefined || missing.length > 0) return { missing };
+    return await this.#parts.buffers.lend(async (allocate) => {
+      const found = await this.#checks.read(shard, checksumOfShard(shard), allocate);
+      return found.kind === "intact" ? { missing, fingerprint: fingerprintOf(found.bytes, fingerprintKey) } : { missing };
+    });
   }
 
   #vouches(shard: ShardName): boolean {

@@ -35,6 +35,7 @@ import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { ChunkDigests } from "./chunk-digests.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
 import type { WriterStripes } from "./writer-stripes.ts";
 
@@ -46,6 +47,7 @@ export interface StripeStepsParts {
   readonly peers: Peers;
   readonly chunks: ChunkStore;
   readonly buffers: ChunkBuffers;
+  readonly digests: ChunkDigests;
   readonly holders: Holders;
   readonly stripeRecords: StripeRecords;
   readonly writerStripes: WriterStripes;
@@ -102,7 +104,8 @@ export class StripeSteps {
     if (code?.directShards !== undefined) await this.#parts.writerStripes.requireNoneElsewhere(row.chunk);
     const bytes = await chunks.readCopy(row, allocate);
     if (bytes === undefined || !code) return;
-    const { stripe, shards } = encodeStripe(bytes, code, { allocate });
+    const digest = await this.#parts.digests.digestOf(row.chunk, bytes);
+    const { stripe, shards } = encodeStripe(bytes, code, { allocate, digest, checksum: row.checksum });
     const wanted = holders.wantedFor(row.chunk, stripe);
     const { vouching, failure } = await this.#ensureShardsStored(
       row.chunk,

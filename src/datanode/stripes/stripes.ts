@@ -12,6 +12,7 @@ import type { Recheck, StorageReport } from "../../core/wire/messages.ts";
 import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";
+import { ChunkDigests } from "./chunk-digests.ts";
 import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";
 import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
 import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
@@ -20,7 +21,7 @@ import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
 import { WriterStripes } from "./writer-stripes.ts";
 
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
-export type StripesParts = Omit<AllParts, "shards" | "writerStripes" | "stripeSteps" | "hasTransfers"> & {
+export type StripesParts = Omit<AllParts, "shards" | "digests" | "writerStripes" | "stripeSteps" | "hasTransfers"> & {
   readonly copyFaults: CopyFaults;
   readonly clientLoad: LoadMeter;
 };
@@ -43,8 +44,9 @@ export class Stripes {
   constructor(parts: StripesParts) {
     const { chunks, holders, maps, runtime } = parts;
     const shards = new ShardStore(parts);
-    this.writers = new WriterStripes(parts);
-    const stripeSteps = new StripeSteps({ ...parts, writerStripes: this.writers });
+    const digests = new ChunkDigests(parts);
+    this.writers = new WriterStripes({ ...parts, digests });
+    const stripeSteps = new StripeSteps({ ...parts, digests, writerStripes: this.writers });
     const hasTransfers = (): boolean => runtime.clock.monotonicMs() < this.#busyUntilMs;
     this.#parts = parts;
     this.shards = shards;

@@ -16,7 +16,7 @@ import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
 import type { Inspected, RecordStripe, Stripe } from "../../core/wire/messages.ts";
-import { hasSameShards, isWritersStripe, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
+import { hasSameShards, isWritersStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import { type ChunkStore, otherBytes } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
@@ -25,6 +25,7 @@ import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { ChunkDigests } from "./chunk-digests.ts";
 
 export interface WriterStripesParts {
   readonly runtime: Runtime;
@@ -35,6 +36,7 @@ export interface WriterStripesParts {
   readonly alarms: Alarms;
   readonly chunks: ChunkStore;
   readonly buffers: ChunkBuffers;
+  readonly digests: ChunkDigests;
   readonly holders: Holders;
   readonly stripeRecords: StripeRecords;
 }
@@ -119,24 +121,32 @@ export class WriterStripes {
     }
   }
 
-  /** Reads all shards, encodes the chunk again, and compares the bytes. Checksums would not do, because they can be forged. */
+  /**
+   * Reads the data shards, encodes the chunk again, and compares the result with all stored shards. Checksums would not do,
+   * because they can be forged.
+   */
   async #verifyShards(chunk: ChunkId, stripe: Stripe, allocate: AllocateBytes): Promise<Verdict> {
     const { holders, runtime } = this.#parts;
     const shardBytes = shardBytesOf(stripe);
-    const memory = allocate(stripe.holders.length * shardBytes);
+    const memory = allocate(stripe.k * shardBytes);
     const fetch = (node: NodeNumber, place: number): Promise<Uint8Array | undefined> => {
       const part = memory.subarray(place * shardBytes, (place + 1) * shardBytes);
       const request = { allocate: (sizeBytes: number) => (sizeBytes === shardBytes ? part : new Uint8Array(sizeBytes)) };
       return holders.fetch(node, shardName(chunk, stripe, place), request);
     };
-    const stored = await Promise.all(stripe.holders.map(fetch));
-    if (stored.includes(undefined)) throw new QdfsError("CHUNKS_MISSING", `not all shards of chunk ${chunk} could be read`);
+    const data = await Promise.all(stripe.holders.slice(0, stripe.k).map(fetch));
+    if (data.includes(undefined)) throw notRead(chunk);
     const made = encodeStripe(memory.subarray(0, stripe.sizeBytes), stripe, { allocate });
-    const isSame = (bytes: Uint8Array | undefined, place: number): boolean =>
-      bytes !== undefined && Buffer.compare(bytes, made.shards[place] ?? memory) === 0;
+    const isStored = async (bytes: Uint8Array, place: number): Promise<boolean | undefined> => {
+      const fetched = data[place];
+      if (fetched !== undefined) return Buffer.compare(fetched, bytes) === 0;
+      return await holders.hasBytes(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place), bytes);
+    };
+    const stored = await Promise.all(made.shards.map(isStored));
+    if (stored.includes(undefined)) throw notRead(chunk);
     const isChunk =
       made.stripe.checksum === stripe.checksum && (!stripe.chunkDigest || made.stripe.digest === stripe.chunkDigest);
-    const isRight = isChunk && stored.every(isSame);
+    const isRight = isChunk && stored.every(Boolean);
     if (isRight) return { chunkDigest: made.stripe.digest };
     runtime.log.warn("a client has written wrong shards; the chunk is stored again from its data shards", { chunk });
     return "restore-copy";
@@ -172,10 +182,11 @@ export class WriterStripes {
    * whose deletion is being flushed.
    */
   inspect(chunk: ChunkId): Promise<Inspected> {
-    const { chunks, replica, stripeRecords } = this.#parts;
+    const { chunks, digests, replica, stripeRecords } = this.#parts;
     return replica.readBetweenCommits(() => ({
       held: chunks.held(chunk).length > 0,
       stripe: stripeRecords.of(chunk)?.stripe ?? null,
+      knownDigest: digests.known(chunk) ?? null,
     }));
   }
 
@@ -191,6 +202,10 @@ export class WriterStripes {
     const others = replicasOf(configuration).filter((node) => node !== maps.self);
     return (await Promise.all(others.map(ask))).flat();
   }
+}
+
+function notRead(chunk: ChunkId): QdfsError {
+  return new QdfsError("CHUNKS_MISSING", `not all shards of chunk ${chunk} could be read`);
 }
 
 function notRecorded(chunk: ChunkId, why: string): QdfsError {

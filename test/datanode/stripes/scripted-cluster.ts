@@ -15,6 +15,7 @@ import { ChunkBuffers } from "../../../src/datanode/chunks/chunk-buffers.ts";
 import { ChunkStore } from "../../../src/datanode/chunks/chunk-store.ts";
 import { Holders } from "../../../src/datanode/chunks/shard-holders.ts";
 import { StripeRecords } from "../../../src/datanode/chunks/stripe-records.ts";
+import { ChunkDigests } from "../../../src/datanode/stripes/chunk-digests.ts";
 import { ShardCollector } from "../../../src/datanode/stripes/shard-collector.ts";
 import { ShardStore } from "../../../src/datanode/stripes/shard-store.ts";
 import { StripeSteps } from "../../../src/datanode/stripes/stripe-steps.ts";
@@ -88,7 +89,7 @@ export class Cluster {
     const call = (node, _, body) =>
       this.#ask(node, Object.keys(body)[0], async ({ chunks, shards, stripeRecords, writerStripes }) => ({
         inspected: body.inspect && (await writerStripes.inspect(body.inspect.chunk)),
-        vouched: body.vouch && { missing: await shards.vouch(body.vouch) },
+        vouched: body.vouch && (await shards.answer(body.vouch)),
         needed: body.needs && (await stripeRecords.needed(body.needs)),
         confirmed: body.confirm && { missing: chunks.rowOf(ROW) ? [] : [0], stripes: chunks.stripesOf(body.confirm) },
       }));
@@ -118,7 +119,8 @@ export class Cluster {
     const holders = new Holders(base);
     const stripeRecords = new StripeRecords({ ...base, holders });
     const chunks = new ChunkStore({ ...base, holders, stripeRecords });
-    const parts = { ...base, holders, stripeRecords, chunks, shards: new ShardStore(base) };
+    const digests = new ChunkDigests({ ...base, holders });
+    const parts = { ...base, digests, holders, stripeRecords, chunks, shards: new ShardStore(base) };
     const writerStripes = new WriterStripes(parts);
     const steps = new StripeSteps({ ...parts, writerStripes });
     return {

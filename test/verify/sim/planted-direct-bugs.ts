@@ -45,7 +45,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "parity-never-checked",
     wrong: "a writer's stripe counts as checked whatever its parity is (P58)",
-    edits: [writers("&& stored.every(isSame)", "&& stored.slice(0, stripe.k).every(isSame)")],
+    edits: [writers("&& stored.every(Boolean)", "&& stored.slice(0, stripe.k).every(Boolean)")],
     recipe,
     seed: 56_000_023,
   },

@@ -251,7 +251,7 @@ export const STRIPE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "two-stripes-mixed",
     wrong: "the name of a shard does not depend on the whole chunk (P44)",
-    edits: [editIn("core/erasure/encode-stripe")("digest = sha256(bytes)", 'digest = "0".repeat(64)')],
+    edits: [editIn("datanode/stripes/chunk-digests")("digest = sha256(bytes)", 'digest = "0".repeat(64)')],
     test,
   },
   {

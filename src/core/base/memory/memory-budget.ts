@@ -28,12 +28,14 @@ const FRACTIONS = {
   uploads: 0.12,
   smallUploads: 0.03,
   spareBuffers: 0.03,
+  // Gateways and DataNodes
   sharedBodies: 0.03,
   // DataNodes
   registerCache: 0.12,
   pathFilter: 0.06,
   pathIndex: 0.1,
   blockChecksums: 0.04,
+  knownDigests: 0.02,
   commitQueue: 0.12,
   sessions: 0.1,
   receivedChunks: 0.18,

@@ -1473,12 +1473,13 @@ function writeInspect(w: DirectWriter, m: Message): void {
   if (m.chunk != null) w.uint32(10).string(m.chunk);
 }
 function readInspected(r: StrictReader, outer: number): Message {
-  const m: Message = { held: false, stripe: null };
+  const m: Message = { held: false, stripe: null, knownDigest: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.held = r.bool(); break;
       case 18: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
+      case 26: m.knownDigest = m.knownDigest == null && !r.merges ? readKnownDigest(r, r.enter()) : r.merged(tag, m.knownDigest, readKnownDigest); break;
       default: r.skip(tag);
     }
   }
@@ -1488,6 +1489,26 @@ function readInspected(r: StrictReader, outer: number): Message {
 function writeInspected(w: DirectWriter, m: Message): void {
   if (m.held != null) w.uint32(8).bool(m.held);
   if (m.stripe != null) { w.uint32(18).fork(); writeStripe(w, m.stripe); w.ldelim(); }
+  if (m.knownDigest != null) { w.uint32(26).fork(); writeKnownDigest(w, m.knownDigest); w.ldelim(); }
+}
+function readKnownDigest(r: StrictReader, outer: number): Message {
+  const m: Message = { digest: "", key: "", fingerprint: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.digest = r.string(); break;
+      case 18: m.key = r.string(); break;
+      case 26: m.fingerprint = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeKnownDigest(w: DirectWriter, m: Message): void {
+  if (m.digest != null) w.uint32(10).string(m.digest);
+  if (m.key != null) w.uint32(18).string(m.key);
+  if (m.fingerprint != null) w.uint32(26).string(m.fingerprint);
 }
 function readRecordStripe(r: StrictReader, outer: number): Message {
   const m: Message = { chunk: "", path: "", stripe: null, ticket: "" };
@@ -1532,7 +1553,7 @@ function writeRecordedStripe(w: DirectWriter, m: Message): void {
   if (m.hasCopy != null) w.uint32(24).bool(m.hasCopy);
 }
 function readVouch(r: StrictReader, outer: number): Message {
-  const m: Message = { shards: [], verify: false, repairBytes: 0, encoding: false, sparesTrash: false };
+  const m: Message = { shards: [], verify: false, repairBytes: 0, encoding: false, sparesTrash: false, fingerprintKey: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1541,6 +1562,7 @@ function readVouch(r: StrictReader, outer: number): Message {
       case 24: m.repairBytes = r.uint32(); break;
       case 32: m.encoding = r.bool(); break;
       case 80: m.sparesTrash = r.bool(); break;
+      case 98: m.fingerprintKey = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1553,13 +1575,15 @@ function writeVouch(w: DirectWriter, m: Message): void {
   if (m.repairBytes != null) w.uint32(24).uint32(m.repairBytes);
   if (m.encoding != null) w.uint32(32).bool(m.encoding);
   if (m.sparesTrash != null) w.uint32(80).bool(m.sparesTrash);
+  if (m.fingerprintKey != null) w.uint32(98).string(m.fingerprintKey);
 }
 function readVouched(r: StrictReader, outer: number): Message {
-  const m: Message = { missing: [] };
+  const m: Message = { missing: [], fingerprint: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.missing); break;
+      case 18: m.fingerprint = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1568,6 +1592,7 @@ function readVouched(r: StrictReader, outer: number): Message {
 }
 function writeVouched(w: DirectWriter, m: Message): void {
   if (m.missing?.length > 0) { w.uint32(10).fork(); for (const value of m.missing) w.uint32(value); w.ldelim(); }
+  if (m.fingerprint != null) w.uint32(18).string(m.fingerprint);
 }
 function readNeeds(r: StrictReader, outer: number): Message {
   const m: Message = { holder: 0, shards: [], configurations: [] };
@@ -6262,6 +6287,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Stripe: { read: readStripe, write: writeStripe },
   Inspect: { read: readInspect, write: writeInspect },
   Inspected: { read: readInspected, write: writeInspected },
+  KnownDigest: { read: readKnownDigest, write: writeKnownDigest },
   RecordStripe: { read: readRecordStripe, write: writeRecordStripe },
   RecordedStripe: { read: readRecordedStripe, write: writeRecordedStripe },
   Vouch: { read: readVouch, write: writeVouch },
