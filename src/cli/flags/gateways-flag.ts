@@ -1,6 +1,7 @@
 /** `--gateways`: how many processes answer S3 requests on one port. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
+import { memoryBytesMin, type ProcessCounts } from "../../core/base/memory/memory-budget.ts";
 import { parseCount, parseSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
 import { type MachineLimits, machineLimits } from "../../host/supervisor/machine-limits.ts";
@@ -29,6 +30,21 @@ export function gatewayCountOf(typed: string | undefined, isForOthers: boolean, 
   const count = parseCount(typed, "--gateways", 1, GATEWAYS_MAX);
   if (count > 1 && !canShare) throw new QdfsError("BAD_USAGE", "--gateways can be more than 1 only on Linux");
   return count;
+}
+
+export interface GatewayWish {
+  /** The result of gatewayCountOf. */
+  readonly count: number;
+  /** Whether --gateways was given. */
+  readonly isChosen: boolean;
+}
+
+/** Lowers the default number of gateways if the servers need more of the budget than that default leaves them. */
+export function fitGateways({ count, isChosen }: GatewayWish, servers: ProcessCounts, budgetBytes: number): number {
+  if (isChosen) return count;
+  const serverBytes = memoryBytesMin(servers);
+  const eachBytes = serverBytes > SERVERS.memoryBytes ? GATEWAY_BYTES : memoryBytesMin({ gateway: 1 });
+  return Math.max(1, Math.min(count, Math.floor((budgetBytes - serverBytes) / eachBytes)));
 }
 
 export function defaultGatewayCount({ cores, memoryBytes }: MachineLimits): number {

@@ -50,6 +50,11 @@ export function budgetOf(typed: string | undefined, counts: ProcessCounts, { siz
   return { budgetBytes, warning: `--memory is ${formatSize(budgetBytes)}, but ${has}. ${risk}` };
 }
 
+/** The budget before it is known which processes share it. @throws QdfsError BAD_USAGE */
+export function budgetBytesOf(typed: string | undefined): number {
+  return budgetOf(typed, {}, availableMemory()).budgetBytes;
+}
+
 function formatCounts({ gateway = 0, datanode = 0, supernode = 0 }: ProcessCounts): string {
   const named = Object.entries({ gateway, DataNode: datanode, SuperNode: supernode }).filter(([, count]) => count > 0);
   const list = named.map(([name, count]) => formatMany(count, name)).join(", ");

@@ -4,13 +4,16 @@ import { resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { formatAddress, formatMany } from "../../core/base/units.ts";
+import { formatAddress, formatMany, parseCount } from "../../core/base/units.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
+import { PARITY_SHARDS_MAX } from "../../core/limits.ts";
 import type { SetStorageRequest } from "../../core/wire/messages.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { identifyMachine } from "../../host/provisioning/machine.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";
-import { availableMemory } from "../../host/supervisor/machine-limits.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
 import { Disks } from "../../host/supervisor/machines/disks.ts";
 import { awaitDisks } from "../../host/supervisor/machines/late-start.ts";
@@ -27,7 +30,7 @@ import { setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
-import { applyMemory, budgetOf } from "../flags/memory-flag.ts";
+import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
 import type { Output } from "../output/output.ts";
 import { stopSignal } from "../process/signals.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
@@ -42,6 +45,8 @@ import { prepareBackup } from "../serve/up-backup.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { carryOver } from "./carry-over.ts";
+import { type LayoutFacts, planLayout } from "./layout-plan.ts";
+import { describeLayout } from "./layout-report.ts";
 import {
   clusterShapeOf,
   findThisMachine,
@@ -53,7 +58,6 @@ import {
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 import { openTakeover, planMove, removeMinioFiles } from "./minio-drives.ts";
 import { localizeSingleHost } from "./single-host.ts";
-import { superNodeCountOf } from "./supernode-count.ts";
 
 export interface MachineCommand {
   readonly flags: SupervisorFlags & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;
@@ -66,6 +70,8 @@ export interface MachineCommand {
   /** These are shown once the flags have proved valid. */
   readonly notices: readonly string[];
   readonly kms: MinioKms | undefined;
+  /** The parity that MinIO's variable asks for. */
+  readonly parity: number | undefined;
   readonly childArguments: ChildArguments;
   /** Called with the URL of the S3 port. */
   readonly onEndpoint: (endpoint: string) => void;
@@ -97,17 +103,22 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const frontPorts = [wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])];
   requireSeparatePorts(frontPorts, port, own);
   checkChildFlags(flags);
-  const processes = { gateway: wanted.gateways, datanode: own.directories.length, supernode: 1 };
   const disks = new Disks(own.directories, keyFiles, helper);
-  const { running, ...count } = superNodeCountOf({
-    typed: flags.supernodes,
+  const facts: LayoutFacts = {
+    ...shape,
     list,
-    quorum: shape.quorum,
+    own,
     directories: list.length === 1 ? await disks.inspect() : [],
-    others: processes,
-    budgetBytes: budgetOf(flags.memory, processes, availableMemory()).budgetBytes,
-  });
-  const memoryOf = applyMemory(flags.memory, "gateway", { ...processes, supernode: running }, output);
+    hasQuorumFlag: flags.quorum !== undefined,
+    parity: command.parity,
+    superNodes: flags.supernodes === undefined ? undefined : parseCount(flags.supernodes, "--supernodes", 1, SUPERNODES_MAX),
+    gateways: { count: wanted.gateways, isChosen: command.front.gateways !== undefined },
+    budgetBytes: budgetBytesOf(flags.memory),
+  };
+  // The memory must be divided now. The rest of the plan waits until the disks are mounted, and MinIO's drives have been read.
+  const { processes } = planLayout({ ...facts, parity: highestParityOn(facts.directories) ?? facts.parity });
+  const gateways = processes.gateway;
+  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
   const mirror = await prepareMirror(flags, output);
   const backup = await prepareBackup(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
@@ -121,7 +132,15 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const hasRun = async (): Promise<boolean> => (await disks.inspect()).some(({ record, fault }) => record || fault);
   await awaitHosts(output, [wanted.s3.host, wanted.page?.host], hasRun);
   const hasStorageFlag = storage !== undefined;
-  const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output, hasStorageFlag, mayChangeRootKey });
+  const front = new MachineFront({
+    wanted: { ...wanted, s3, gateways },
+    list,
+    own,
+    runtime,
+    output,
+    hasStorageFlag,
+    mayChangeRootKey,
+  });
   await front.standBy();
   command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
   const minioFlags = { ...flags, kmsKey: command.kms?.key };
@@ -131,8 +150,14 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const takeover = begun ?? (await openTakeover(disks.directories, list, minioFlags, output));
   const move =
     takeover?.volume.isDone === false ? planMove(takeover.volume.roots, shape, flags.quorum !== undefined, output) : undefined;
-  const { quorum } = move ?? shape;
+  const plan = planLayout({
+    ...facts,
+    ...(move && { quorum: move.quorum, parity: undefined }),
+    directories: disks.directories,
+    gateways: { count: gateways, isChosen: true },
+  });
   const declareStorage = async (client: Client): Promise<void> => {
+    if (plan.code !== undefined && machine.record?.isFounding) await applyPlannedCode(client, plan.code, output);
     if (storage === undefined) return;
     const source = { ...identifyMachine(own.name, true), isFounder: machine.record?.isFounding === true };
     await provisionStorage({ client, runtime, source, log: output }, storage, () =>
@@ -149,17 +174,18 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     disks,
     secret,
     keyFiles,
-    quorum,
-    superNodes: { ...count, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
+    quorum: plan.quorum,
+    superNodes: { ...plan.superNodes, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
     restored: flags.restored,
     nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
     superFlags: command.childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
     carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
-    onComplete: hasStorageFlag && move === undefined ? declareStorage : undefined,
+    onComplete: (storage ?? plan.code) !== undefined && move === undefined ? declareStorage : undefined,
     runtime,
     say,
   });
-  for (const notice of command.notices) say(notice);
+  for (const notice of [...command.notices, ...plan.notices]) say(notice);
+  for (const text of plan.warnings) output.warning(text, { layout: text });
   warnAboutEncryption(output, encryption);
   const stopped = stopSignal(() => machine.kill());
   const stopping = new AbortController();
@@ -171,6 +197,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
       await takeover?.copy(started(), move.hooksFor(started(), declareStorage));
       if (stopping.signal.aborted) return;
     }
+    if (plan.isNew && own === list[0]) for (const line of await describeLayout(started())) say(line);
     const opened = await front.open(() => machine.record?.token ?? "");
     command.onEndpoint(opened.s3.endpoint);
     await mirror?.start(machine.record?.token ?? "");
@@ -191,6 +218,20 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await machine.stop();
   }
   return Exit.DONE;
+}
+
+/** The highest parity that a move from these directories can need. Undefined unless they are drives of MinIO. */
+function highestParityOn(directories: readonly Directory[]): number | undefined {
+  if (!directories.some(({ failure }) => failure?.details.isDrive)) return undefined;
+  return Math.min(PARITY_SHARDS_MAX, Math.floor(directories.length / 2));
+}
+
+/** An interrupted first start may have founded the store with another quorum. The store then starts with copies. */
+async function applyPlannedCode(admin: Client, code: Code, output: Output): Promise<void> {
+  const { n } = (await admin.refreshMap()).policy;
+  if (n === code.m + 1) return await applyStorage(admin, { ...code, acceptRisk: false }, true, (text) => output.notice(text));
+  const text = `the store keeps n=${n} and gets no erasure code, because an earlier start has created it with that quorum`;
+  output.warning(text, { layout: text });
 }
 
 async function applyStorage(

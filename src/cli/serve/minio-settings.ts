@@ -16,6 +16,7 @@ import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
+import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
 import { minioWebhooksOf } from "./minio-webhooks.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 
@@ -70,6 +71,8 @@ export interface MinioSettings {
   readonly webhooks: readonly WebhookOptions[];
   readonly providers: readonly ProviderConfig[];
   readonly kms: MinioKms | undefined;
+  /** The number of disks whose loss a new store should survive, if that is more than the default. */
+  readonly parity: number | undefined;
   /** Notices about MinIO settings that have a different effect in qdfs, or none. */
   readonly notices: readonly string[];
 }
@@ -103,6 +106,8 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     if (text !== undefined) malformed.push(`${name} is ignored, because it is not a URL such as https://store.example.com`);
     return undefined;
   };
+  const parity = parseParity(env[STORAGE_CLASS_VARIABLE]);
+  if (parity !== undefined) read(STORAGE_CLASS_VARIABLE);
   const settings = {
     volumes: read("MINIO_ARGS", "MINIO_VOLUMES", "MINIO_ENDPOINTS")?.match(/\S+/g) ?? undefined,
     dataDir: read("MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
@@ -122,6 +127,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     webhooks: minioWebhooksOf(env, read),
     providers: openId.providers,
     kms: minioKmsOf(env),
+    parity,
   };
   const notices = [
     ...malformed,

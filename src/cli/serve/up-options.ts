@@ -9,7 +9,8 @@ import { DATA_DEFAULT, NODES_MAX, readNodeCount } from "../../host/supervisor/up
 import { superNodeDirectories } from "../../host/supervisor/up-supernodes.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
-import { applyMemory } from "../flags/memory-flag.ts";
+import { fitGateways } from "../flags/gateways-flag.ts";
+import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import type { Output } from "../output/output.ts";
@@ -60,10 +61,13 @@ export async function upOptionsOf(flags: UpFlags, childArguments: ChildArguments
   const quorum = quorumFor(flags.quorum, nodes);
   const storage = storageFor(flags, nodes);
   checkChildFlags(flags);
-  const front = frontOf(flags, port);
+  const asked = frontOf(flags, port);
   const superNodeCount = supernodes ?? lastSuperNodeCount(flags);
-  const processes = { gateway: front?.gateways ?? 1, datanode: nodes, supernode: superNodeCount };
-  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
+  const processes = { datanode: nodes, supernode: superNodeCount };
+  const budgetBytes = budgetBytesOf(flags.memory);
+  const gateways = fitGateways({ count: asked?.gateways ?? 1, isChosen: flags.gateways !== undefined }, processes, budgetBytes);
+  const front = asked && { ...asked, gateways };
+  const memoryOf = applyMemory(flags.memory, "gateway", { ...processes, gateway: gateways }, output);
   const mirror = await prepareMirror(flags, output);
   const backup = await prepareBackup(flags, output);
   const keyFiles = keyFilesOf(flags);

@@ -1,10 +1,7 @@
-/** How many SuperNodes a single machine runs, and on which disks. e2e/machines/any-disk.test.ts runs them. */
+/** On which disks a single machine runs its SuperNodes. e2e/machines/any-disk.test.ts runs them. */
 import { expect, test } from "bun:test";
-import { superNodeCountOf } from "../../../src/cli/machines/supernode-count.ts";
-import { MIB } from "../../../src/core/limits.ts";
 import { NodeState, Standing } from "../../../src/core/wire/messages.ts";
 import { planFurther } from "../../../src/host/supervisor/machines/further-plan.ts";
-import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
 
 /** Four disks. `on` has the disk of each further member, by the offset of its port. */
 function plan({ on = { 1: 2, 2: 3 }, away = [], emptied = [], standings = {}, first = 1, wanted = 3, isRecorded = true }) {
@@ -39,6 +36,8 @@ test.each([
   ["all are in place", {}, []],
   ["one is missing", { on: { 1: 2 } }, ["7002 joins on /3"]],
   ["an existing store has not asked for any", { on: {}, wanted: 1 }, []],
+  ["five are wanted", { wanted: 5 }, ["7003 joins on /4", "7004 joins on /4"]],
+  ["a fourth is no longer wanted", { on: { 1: 2, 2: 3, 3: 4 } }, ["sn-4 leaves"]],
   ["a disk is away", { away: [2] }, []],
   ["other disks have taken over the share of a disk", { away: [2], standings: { 2: Standing.REPLACED } }, []],
   ["a disk was declared dead", { away: [2], standings: { 2: Standing.DEAD } }, ["sn-2 leaves"]],
@@ -51,20 +50,4 @@ test.each([
   ["they were started by hand", { wanted: 1, emptied: [2, 3], isRecorded: false }, []],
 ])("the plan for the further SuperNodes when %s", (_, world, steps) => {
   expect(plan(world)).toEqual(steps);
-});
-
-const stored = (record) => [{ record, superNode: { identity: { clusterId: "c" } }, dataNodes: [] }];
-
-test.each([
-  ["a new store", {}, 3],
-  ["a new store on two disks", { list: parseMachineList(["/d{1...2}"]) }, 2],
-  ["a new store with one copy", { quorum: "majority,n=1" }, 1],
-  ["a new store with little memory", { budgetBytes: 440 * MIB }, 1],
-  ["an existing store", { directories: stored({}) }, 1],
-  ["an existing store that asks for more", { directories: stored({}), typed: "3" }, 3],
-  ["a store that has asked before", { directories: stored({ superNodes: 3 }) }, 3],
-  ["one of several machines", { list: parseMachineList(["http://n{1...3}/d{1...4}"]) }, 1],
-])("the number of SuperNodes of %s", (_, facts, running) => {
-  const usual = { list: parseMachineList(["/d{1...4}"]), quorum: "majority", directories: [], budgetBytes: 1024 * MIB };
-  expect(superNodeCountOf({ ...usual, others: { gateway: 1, datanode: 4 }, ...facts }).running).toBe(running);
 });

@@ -9,7 +9,7 @@ export function watchDisk(directory: string): () => boolean {
 }
 
 /** The device of the path, or of its nearest parent that exists. Undefined after an error, which the databases will report. */
-function deviceOf(path: string): number | undefined {
+export function deviceOf(path: string): number | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false })?.dev ?? deviceOf(dirname(path));
   } catch {

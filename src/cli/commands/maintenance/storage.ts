@@ -6,6 +6,8 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
+import { formatLayout } from "../../../core/views/layout.ts";
+import { layoutOf } from "../../../core/views/layout-figures.ts";
 import {
   DIRECT_SHARDS,
   formatDropTime,
@@ -33,6 +35,7 @@ class StorageShowCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Shows whether large files are stored as copies or erasure-coded, which failures that survives, and any conversion in progress.
+      It also shows the usable space, and how many disks may fail. DataNodes that share a file system count as one disk.
     `,
     examples: [
       ["Show how files are stored", "$0 storage"],
@@ -56,18 +59,22 @@ class StorageShowCommand extends ClientCommand {
     const status = this.untilDone ? await waitFor(client, output, stored(), STORAGE_PROGRESS) : first;
     const map = await newestMap(client, status);
     const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
+    const layout = layoutOf(map, status);
+    const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
     const words = [
-      formatScheme(scheme),
+      `${formatScheme(scheme)}${sharesDisks && scheme.survivesDisks > 0 ? " if each DataNode has its own disk" : ""}`,
       ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),
-      ...(fitting
+      ...formatLayout(layout),
+      ...(fitting && (layout === undefined || sharesDisks)
         ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
         : []),
     ];
     const fields = {
       settled: isSettled(status),
       status: status.storage ? { uncheckedBytes: 0, ...status.storage } : null,
+      layout: layout ?? null,
       fits: fitting ? formatCode(fitting) : null,
     };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));

@@ -20,6 +20,7 @@ import {
   minioSettingsOf,
   parseListenAddress,
 } from "../../serve/minio-settings.ts";
+import { formatUnmetParity } from "../../serve/minio-storage-class.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
 import { withFormat } from "../../serve/minio-webhooks.ts";
 import { givenKey, minioKey } from "../../serve/s3-access.ts";
@@ -46,7 +47,8 @@ export class MinioServerCommand extends UpCommand {
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
       A new store on a single machine runs a SuperNode on each of up to three disks, so that it serves without any one of them.
-      --supernodes 3 gives them to an existing store, and --supernodes 1 removes them. The store remembers the number.
+      With five copies, which MINIO_STORAGE_CLASS_STANDARD=EC:4 also asks for, it runs five, and serves without any two disks.
+      --supernodes changes the number for an existing store, and the store remembers it.
 
       The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
@@ -168,6 +170,7 @@ export class MinioServerCommand extends UpCommand {
         wildcard,
         notices,
         kms: minio.kms,
+        parity: minio.parity,
         childArguments,
         onEndpoint,
       });
@@ -180,6 +183,8 @@ export class MinioServerCommand extends UpCommand {
     const encryption = await encryptionOfDirectory(this, minio.kms, data);
     const hooks = await this.takeoverOf(data, minio.kms?.key, output);
     warnAboutEncryption(output, encryption);
+    const unmet = minio.parity && formatUnmetParity(minio.parity, "this store has only one directory");
+    if (unmet) output.warning(unmet, { layout: unmet });
     const { empty = hooks?.volume.newBuckets() ?? [], filled = [] } = hooks || data === undefined ? {} : bucketDirectories(data);
     const flags = {
       ...front,

@@ -118,7 +118,7 @@ export function riskOf({ storage, policy: { n } }: ClusterMap): string {
 export function fittingCode(map: ClusterMap): Code | undefined {
   const { n } = map.policy;
   const space = map.storage ? 1 + map.storage.m / map.storage.k : n;
-  return [4, 2]
+  return [Math.max(4, 2 * (n - 1)), 4, 2]
     .map((k) => ({ k, m: n - 1 }))
     .find((code) => isCode(code) && 1 + code.m / code.k < space && whyCodeDoesNotFit(map, code) === undefined);
 }

@@ -95,7 +95,7 @@ function bounded(factor: number, max: number): number {
 }
 
 /** With an erasure code, shards take most of the space, so their holders count instead of the replicas. */
-function sharesOf(map: ClusterMap): PerNode {
+export function sharesOf(map: ClusterMap): PerNode {
   const nodes = placeable(map).map((node) => ({ ...node, state: NodeState.UP, held: false }));
   const partitions = map.partitions.length || PARTITIONS;
   const { storage, policy } = map;

@@ -6,6 +6,7 @@ import { keyOf, withClaim } from "../../../adapters/storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../../adapters/storage/files/identity.ts";
 import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
 import { withReserve } from "../../../adapters/storage/files/reserve.ts";
+import { deviceOf } from "../../../adapters/storage/files/same-disk.ts";
 import { volumeOf } from "../../../adapters/storage/files/volume.ts";
 import { mapInDirectory } from "../../../adapters/storage/supernode/map-repair.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
@@ -23,7 +24,7 @@ import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./mac
 const DISK_ERRORS: readonly string[] = ["EIO", "ENXIO", "ENODEV", "ENOTCONN", "ECONNABORTED", "ESTALE", "EUCLEAN", "EBADMSG"];
 
 /** How far the ports of a single machine's further SuperNodes are above --port. */
-export const FURTHER_OFFSETS: readonly number[] = [1, 2];
+export const FURTHER_OFFSETS: readonly number[] = [1, 2, 3, 4];
 
 /** The data directory of one server. */
 export interface ServerDirectory {
@@ -57,6 +58,8 @@ export interface Directory {
   readonly writeFailure?: QdfsError | undefined;
   /** The path without symbolic links, if it exists. */
   readonly realPath?: string | undefined;
+  /** Directories on the same file system have the same device. */
+  readonly device?: number | undefined;
   /** Whether it holds servers and is on a network or FUSE volume. */
   readonly isRemote?: boolean | undefined;
 }
@@ -167,6 +170,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
       path,
       root,
       realPath,
+      device: deviceOf(path),
       isRemote: noted.get(path),
       record: readMachineRecord(root, keyFiles),
       dataNodes: names.map(read),

@@ -2,6 +2,7 @@
 
 import { createHash, randomBytes } from "node:crypto";
 import type { Agent } from "node:http";
+import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { connect } from "../../../client/connect.ts";
 import { adminSeedOf, formatClusterSecret, machineKeyOf, SECRET_BYTES } from "../../../core/access/cluster-secret.ts";
@@ -27,6 +28,7 @@ import { type DiskOwner, mustAwaitDisks, problemsOf, sortDirectories } from "./o
 import { type Holdings, holdingsOf, newestRecord } from "./own-state.ts";
 import { formatUnconfirmed, formerNameOf, mergeRenames, type Renames, renamesIn } from "./renames.ts";
 import { type Answers, isUnlisted, mayBeRetired, planStart, type StartPlan } from "./start-plan.ts";
+import { superNodeCountOf } from "./supernode-count.ts";
 
 /** A retired machine may wait for months, and each of its attempts fetches the map. */
 const UNLISTED_PAUSE_MS = 2_000;
@@ -136,17 +138,18 @@ export class EnteringMachine {
     this.#log.note("start", plan.step === "wait" ? plan.why : undefined);
     if (plan.step === "wait") return undefined;
     if (plan.step === "resume") for (const warning of plan.warnings) say(warning);
+    const count = superNodeCountOf(superNodes, list, this.#directories);
     const record = await this.#recordFor(plan, answers);
     if (record === undefined) return undefined;
     if (plan.step === "resume") say(`found the existing cluster ${record.clusterId} on the disks of this machine`);
     const token = parseToken(record.token);
     const known = plan.step === "found" ? [] : [...token.addresses, ...this.#furtherAddresses()];
     // After a rotation of the key file, the records must be sealed again.
-    const revision = record.revision + (keyFiles?.old === undefined ? 0 : 1);
-    const state = await MachineState.open({ ...record, revision }, disks);
+    const isChanged = keyFiles?.old !== undefined || !isDeepStrictEqual(record, { ...record, ...count });
+    const revision = record.revision + Number(isChanged);
+    const state = await MachineState.open({ ...record, ...count, revision }, disks);
     try {
       state.update({ token: withAddresses(this.#options, token, known) });
-      if (superNodes.asked !== undefined) state.update({ superNodes: superNodes.asked });
       refuseIfGivenUp(state, answers);
     } finally {
       await state.stored();
@@ -196,7 +199,7 @@ export class EnteringMachine {
   }
 
   async #found(secret: string): Promise<MachineRecord> {
-    const { list, quorum, superNodes, say } = this.#options;
+    const { list, quorum, say } = this.#options;
     const { holds, record } = this.#holdings;
     const home = this.#home() ?? this.#directories[0];
     assert(home !== undefined, "a machine has a directory");
@@ -205,14 +208,12 @@ export class EnteringMachine {
     const slots = assignSlots(record?.slots ?? {}, placesOf(withData));
     if (record !== undefined) await this.#founding.removeFurtherSuperNodes(home, this.#directories, record);
     const { map, token } = await this.#founding.run(home, this.#directories, slots, secret);
-    const count = holds === "empty" ? superNodes.ofNewStore : (record?.superNodes ?? 1);
     const reached = map.policy.n < parseQuorumSpec(quorum).n ? map.policy.n : copiesFor(list);
     return {
       ...this.#newRecord(map, token),
       ...(this.#given === undefined && { secret }),
       slots,
       superNodeIn: home.path,
-      ...(count > 1 && list.length === 1 && { superNodes: count }),
       copies: record?.copies ?? reached,
       isFounding: record?.isFounding ?? map.partitions.length === 0,
     };

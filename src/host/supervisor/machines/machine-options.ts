@@ -5,6 +5,7 @@ import type { Client } from "../../../client/client.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Disks } from "./disks.ts";
 import type { ListedMachine, MachineList } from "./machine-list.ts";
+import type { SuperNodeWish } from "./supernode-count.ts";
 
 export interface MachineOptions {
   readonly list: MachineList;
@@ -21,10 +22,8 @@ export interface MachineOptions {
   readonly keyFiles: KeyFiles | undefined;
   /** The quorum of a new cluster, and of one that grows, as --quorum takes it. */
   readonly quorum: string;
-  /** On how many disks a single machine runs a SuperNode. An existing store keeps its number, unless another one is `asked`. */
-  readonly superNodes: {
-    readonly asked: number | undefined;
-    readonly ofNewStore: number;
+  /** On how many disks a single machine runs a SuperNode. */
+  readonly superNodes: SuperNodeWish & {
     /** A further SuperNode is not started with one of these ports, because it would clash with S3 or the web console. */
     readonly takenPorts: readonly number[];
   };
@@ -37,7 +36,7 @@ export interface MachineOptions {
   /** Copies the S3 keys and users of an open cluster. The cluster is mixed and on loopback, so `anonymous` can read the keys. */
   readonly carryOver: (admin: Client, anonymous: Client) => Promise<void>;
   /**
-   * Applies --storage. The first machine runs it once per start, when all listed disks have joined, and again after a failure.
+   * Sets the storage. The first machine runs it once per start, when all listed disks have joined, and again after a failure.
    */
   readonly onComplete: ((admin: Client) => Promise<void>) | undefined;
   readonly runtime: Runtime;

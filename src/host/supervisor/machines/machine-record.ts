@@ -36,6 +36,8 @@ const StoredRecord = v.object({
   superNodeIn: v.optional(v.string()),
   /** On how many of its disks a single machine runs a SuperNode, at most. Undefined means one. */
   superNodes: v.optional(Count),
+  /** True if qdfs has chosen `superNodes`, so that the number may rise when disks are added. */
+  hasDefaultSuperNodes: v.optional(v.boolean()),
   /** The ID of the DataNode's disk on which each further SuperNode is, by the offset of its port. */
   furtherOn: v.optional(v.record(v.string(), v.string())),
   /** The --port under which the map has last named several SuperNodes of this machine. With another one, they all move. */

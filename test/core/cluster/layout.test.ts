@@ -1,0 +1,77 @@
+/** The usable space and the tolerated failures that a first start and `qdfs storage` print. */
+import { expect, test } from "bun:test";
+import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
+import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
+import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
+import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { formatLayout } from "../../../src/core/views/layout.ts";
+import { layoutOf } from "../../../src/core/views/layout-figures.ts";
+import { NodeState } from "../../../src/core/wire/messages.ts";
+import { mapOf, nodeOf, POLICY } from "./maps.ts";
+
+/** One machine. `devices` has a letter for each DataNode, which names its file system. `tib` has the sizes other than 1. */
+function layout(
+  devices: string,
+  { quorum = "majority", code, voters = 3, silent = 0, down = 0, isListed = true, tib = {} } = {},
+) {
+  const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h", storeLevel: 1 }));
+  const policy = { ...POLICY, ...parseQuorumSpec(quorum) };
+  const plain = { ...mapOf(3, 1), nodes, policy, partitions: firstAssignment(nodes, policy, 1024) };
+  const members = Array.from({ length: voters }, (_, at) => ({ number: at + 1, address: `h:700${at}`, up: at >= silent }));
+  const map = {
+    ...(code ? withStorage(plain, code) : plain),
+    members,
+    voters: [{ numbers: members.map(({ number }) => number) }],
+    accounts: isListed ? [{ name: "machine-h-012345", role: "admin" }] : [],
+  };
+  const reports = nodes.map((node, at) => ({
+    node: at < down ? { ...node, state: NodeState.DOWN } : node,
+    usedBytes: 0,
+    capacityBytes: 0,
+    freeBytes: (tib[devices[at]] ?? 1) * 2 ** 40 + FREE_BYTES_MIN,
+    fileSystem: { device: devices[at], usedBytes: 0 },
+  }));
+  return layoutOf(map, { nodes: reports, supernodes: members });
+}
+
+const FIVE = { quorum: "majority,n=5", voters: 5 };
+
+test.each([
+  ["three copies", "abcd", {}, 2, 1],
+  ["two disks", "ab", { quorum: "read-optimized,n=2", voters: 1 }, 1, 0],
+  ["one SuperNode", "abcd", { voters: 1 }, 2, 0],
+  ["a silent SuperNode", "abcd", { silent: 1 }, 2, 0],
+  ["SuperNodes on unknown disks", "abcd", { isListed: false }, 2, 0],
+  ["a single parity shard", "abcd", { code: { k: 3, m: 1 } }, 1, 1],
+  ["five copies and 4+4", "abcdefgh", { ...FIVE, code: { k: 4, m: 4 } }, 4, 2],
+  ["five copies and three SuperNodes", "abcdefgh", { ...FIVE, voters: 3 }, 4, 1],
+  ["one file system", "aaaa", {}, 0, 0],
+  ["two directories on one file system", "aabc", {}, 1, 0],
+  ["five copies on pairs of directories", "aabbccdd", FIVE, 2, 1],
+])("the disks that may fail with %s", (_, devices, options, failuresWithoutLoss, failuresWithoutOutage) => {
+  expect(layout(devices, options)).toMatchObject({ failuresWithoutLoss, failuresWithoutOutage });
+});
+
+test.each([
+  ["three copies", "abc", {}, 1],
+  ["one file system", "aaaa", {}, 1 / 3],
+  ["4+2", "abcdef", { code: { k: 4, m: 2 } }, 4],
+  ["4+2 and one small disk", "abcdef", { code: { k: 4, m: 2 }, tib: { a: 0.5 } }, 2],
+])("the usable space with %s", (_, devices, options, tib) => {
+  expect(layout(devices, options).usableBytes / 2 ** 40).toBeCloseTo(tib);
+});
+
+test.each([
+  ["abc", {}, undefined],
+  ["abcd", {}, "2+2"],
+  ["aaaa", {}, undefined],
+  ["abcdefgh", {}, "4+2"],
+  ["abcdefgh", { code: { k: 4, m: 2 } }, undefined],
+  ["abcdefghijkl", FIVE, "8+4"],
+])("the code that is suggested for the disks %s with %j", (devices, options, code) => {
+  expect(/qdfs storage set (\S+)/.exec(formatLayout(layout(devices, options)).join("\n"))?.[1]).toBe(code);
+});
+
+test("nothing is promised while a DataNode is down", () => {
+  expect(formatLayout(layout("abcd", { down: 1 }))).toEqual([expect.stringContaining("unknown")]);
+});
