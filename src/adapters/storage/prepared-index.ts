@@ -28,7 +28,7 @@ type Row = [name: string, key: string, value: string, checksum: string, run: num
 export class PreparedIndex {
   readonly #database: Database;
   readonly #run: number;
-  readonly #statements: Readonly<Record<"get" | "page" | "set" | "delete" | "mark" | "markAll", Statement<Row>>>;
+  readonly #statements: Readonly<Record<"get" | "getAll" | "page" | "set" | "delete" | "mark" | "markAll", Statement<Row>>>;
   readonly #marks: (() => void)[] = [];
 
   /** @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE, STORAGE_FULL; so do all methods */
@@ -57,6 +57,7 @@ export class PreparedIndex {
     this.#run = (database.prepare<[number | null]>("SELECT max(run) FROM entries").row()?.[0] ?? 0) + 1;
     this.#statements = {
       get: database.prepare("SELECT * FROM entries WHERE name = ? AND key = ?"),
+      getAll: database.prepare("SELECT * FROM entries WHERE name = ?"),
       page: database.prepare(`SELECT * FROM entries WHERE (name, key) > (?, ?) ORDER BY name, key LIMIT ${PAGE_ROWS}`),
       set: database.prepare("INSERT OR REPLACE INTO entries VALUES (?, ?, ?, ?, ?)"),
       delete: database.prepare("DELETE FROM entries WHERE name = ? AND key = ?"),
@@ -68,6 +69,10 @@ export class PreparedIndex {
   get(name: string, key: string): string | undefined {
     const row = this.#database.reading(() => this.#statements.get.row(name, key));
     return row && this.#entryOf(row)?.value;
+  }
+
+  getAll(name: string): string[] {
+    return this.#database.reading(() => this.#statements.getAll.rows(name)).flatMap((row) => this.#entryOf(row)?.value ?? []);
   }
 
   set(name: string, key: string, value: string): void {

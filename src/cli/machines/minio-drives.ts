@@ -101,6 +101,7 @@ export function planMove(paths: readonly string[], given: ClusterShape, hasQuoru
       output.notice(`on all drives together, the copy takes about ${sizes}. MinIO's objects take ${formatSize(minioBytes)}`);
       if (!isChosen) requireSimilarSize(finalBytes, minioBytes, `--quorum ${quorum}`);
     },
+    settle: (client) => awaitStatus(client, cluster, findAwaitedRedundancy, "--prepare", output),
     async finish(client) {
       await setStorage(client, false);
       await onStorage(client);

@@ -1,8 +1,9 @@
 /** What `qdfs server` does on a directory of MinIO: the copy before S3 is served, and `--remove-minio` afterwards. */
 
 import { join } from "node:path";
+import type { Client } from "../../client/client.ts";
 import { pause } from "../../core/base/concurrency/sleep.ts";
-import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { Exit, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import { author } from "../../host/local/author.ts";
@@ -11,12 +12,15 @@ import { formatContents } from "../../host/minio/migration.ts";
 import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../host/minio/migration-record.ts";
 import { Pace } from "../../host/minio/pace.ts";
 import { requireAllPools } from "../../host/minio/pools.ts";
+import type { PreparationResult } from "../../host/minio/preparation.ts";
 import type { RemovalCounts } from "../../host/minio/remove.ts";
-import { type CopyHooks, MinioVolume, openMinioDrives, type VolumeFlags } from "../../host/minio/volume.ts";
+import { type CopyHooks, MinioVolume, openMinioDrives, type VolumeFlags, type VolumeParts } from "../../host/minio/volume.ts";
 import { withPolicyAuthor } from "../../host/provisioning/policy-author.ts";
 import { administratorOf } from "../administration/administrator.ts";
+import { type PrepareFlags, prepareRateOf } from "../flags/prepare-flags.ts";
 import { MoveReport } from "../output/migration-report.ts";
 import type { Output } from "../output/output.ts";
+import { reportPreparation } from "../output/preparation-report.ts";
 import { minioKey } from "./s3-access.ts";
 import { COPIES_MINIO, serveStandby } from "./standby.ts";
 import type { StartedCluster, StartupHooks } from "./startup-hooks.ts";
@@ -25,7 +29,7 @@ import { storeUpKey } from "./up-s3.ts";
 
 const WATCH_INTERVAL_MS = 5_000;
 
-export interface TakeoverFlags extends VolumeFlags {
+export interface TakeoverFlags extends VolumeFlags, PrepareFlags {
   readonly kmsKey: Uint8Array | undefined;
 }
 
@@ -33,6 +37,7 @@ export class MinioTakeover implements StartupHooks {
   readonly volume: MinioVolume;
   readonly #flags: TakeoverFlags;
   readonly #output: Output;
+  #preparation: PreparationResult | undefined;
 
   /** @throws QdfsError as MinioVolume and requireKeyOfVolume */
   static async open(directories: string | readonly string[], flags: TakeoverFlags, output: Output): Promise<MinioTakeover> {
@@ -52,7 +57,12 @@ export class MinioTakeover implements StartupHooks {
     this.#output = output;
   }
 
+  get servesNothing(): boolean {
+    return this.#flags.prepare === true;
+  }
+
   async beforeServing(cluster: StartedCluster): Promise<void> {
+    if (this.servesNothing) return await this.prepare(cluster);
     const { address, front, runtime } = cluster;
     if (this.volume.isDone || front === undefined) return;
     const { connect } = await import("../../client/connect.ts");
@@ -60,6 +70,36 @@ export class MinioTakeover implements StartupHooks {
     const client = await connect({ addresses: [address], runtime });
     await storeUpKey(client, runtime, address, { ...front.s3, startLog: this.#output }).finally(() => client.close());
     await this.copy({ ...cluster, front });
+  }
+
+  /** Copies the content while MinIO serves. Not even the root key is stored, because it may still change. */
+  async prepare(cluster: StartedCluster, hooks?: CopyHooks): Promise<void> {
+    const { connect } = await import("../../client/connect.ts");
+    const client = await connect({ addresses: [cluster.address], runtime: cluster.runtime, cacheDir: null });
+    try {
+      using report = new MoveReport(this.#output);
+      const parts = { ...this.#partsOf(cluster, client, report), bytesPerSec: prepareRateOf(this.#flags) };
+      this.#preparation = await this.volume.prepareInto(client, parts, hooks);
+    } catch (error) {
+      if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** Ends `--prepare`, after the servers have stopped. @throws QdfsError INTERRUPTED; and as `reportPreparation` */
+  endPreparation(): Exit {
+    if (this.#preparation === undefined)
+      throw new QdfsError("INTERRUPTED", "the preparation is not finished", { hint: "run the same command again to continue" });
+    reportPreparation(this.#output, this.#preparation, this.#flags.leaveOut);
+    return Exit.DONE;
+  }
+
+  #partsOf({ front, runtime, signal }: StartedCluster, client: Client, { progress, onObstacle }: MoveReport): VolumeParts {
+    const { kmsKey, leaveOut: leavesOut } = this.#flags;
+    const services = { kmsKey, webhooks: front?.s3.webhooks, providers: front?.s3.providers, canEncrypt: canEncrypt(client.map) };
+    const rootUser = minioKey()?.accessKey;
+    return { ...services, rootUser, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
   }
 
   /** The cluster must have its root key, and must not serve S3 yet. */
@@ -73,20 +113,16 @@ export class MinioTakeover implements StartupHooks {
     const client = await connect({ addresses: [address], runtime });
     try {
       using report = new MoveReport(output);
-      const { progress, onObstacle } = report;
-      const rootUser = minioKey()?.accessKey;
-      const parts = { rootUser, runtime, pace: new Pace(signal), progress, onObstacle, output, leavesOut: this.#flags.leaveOut };
-      const { webhooks, providers } = front.s3;
-      const services = { kmsKey: this.#flags.kmsKey, webhooks, providers, canEncrypt: canEncrypt(client.map) };
+      const parts = this.#partsOf({ address, front, runtime, signal }, client, report);
       const { withBucketRules } = await import("../../frontends/buckets/rule-guard.ts");
       const writer = withBucketRules(client, runtime, "recovery", ({ message }) => output.notice(`warning: ${message}`));
       const copied = await withPolicyAuthor(administratorOf(client, [address], runtime), (policyAuthor) =>
-        this.volume.copyInto({ client: writer, by: author(), policyAuthor }, { ...parts, ...services }, hooks),
+        this.volume.copyInto({ client: writer, by: author(), policyAuthor }, parts, hooks),
       );
       if (copied === undefined) return;
       const leftOut = copied.leftOut > 0 ? `; ${formatMany(copied.leftOut, "item")} left out` : "";
       output.notice(`copied ${formatContents(copied.survey)}${leftOut}. Later changes do not reach MinIO's files`);
-      if (services.canEncrypt) output.notice("only the copy is encrypted. MinIO's files stay readable until --remove-minio");
+      if (parts.canEncrypt) output.notice("only the copy is encrypted. MinIO's files stay readable until --remove-minio");
       output.notice("to back up the new store with its users and settings, use `qdfs backup --to`, or add --backup-to");
     } catch (error) {
       if (!signal.aborted || !isOperatingFailure(error)) throw error;

@@ -1,9 +1,11 @@
 /** `qdfs import DIR…`: copies everything on the drives of a stopped MinIO into any cluster. */
 
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../client/connect.ts";
+import { sha256 } from "../../core/base/checksum.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
@@ -16,8 +18,10 @@ import { expandRanges } from "../../host/local/path-ranges.ts";
 import type { Services } from "../../host/minio/bucket-services.ts";
 import { bucketsOn } from "../../host/minio/directory.ts";
 import { arrangeDrives, type Drives, hasQuorum, isSingleDrive, requireQuorums } from "../../host/minio/drives.ts";
-import { formatContents, Move, spaceFor, totalsOf } from "../../host/minio/migration.ts";
+import { formatContents, Move, type MoveParts, spaceFor, totalsOf } from "../../host/minio/migration.ts";
 import { Pace } from "../../host/minio/pace.ts";
+import { prepareContent } from "../../host/minio/preparation.ts";
+import { PreparedContent } from "../../host/minio/prepared-content.ts";
 import { requireMinioStopped } from "../../host/minio/running.ts";
 import type { Survey } from "../../host/minio/survey.ts";
 import { keyAt, walkDrives } from "../../host/minio/walk.ts";
@@ -25,10 +29,13 @@ import { withPolicyAuthor } from "../../host/provisioning/policy-author.ts";
 import { administratorOf } from "../administration/administrator.ts";
 import { MoveReport } from "../output/migration-report.ts";
 import type { Output } from "../output/output.ts";
+import { reportPreparation } from "../output/preparation-report.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 import { minioKmsOf } from "../serve/minio-encryption.ts";
 import { minioProvidersOf } from "../serve/minio-openid.ts";
 import { minioWebhooksOf } from "../serve/minio-webhooks.ts";
+
+const ROOM_HINT = `add a disk (${ADDING_GUIDE}), or free some space`;
 
 export interface DirectoryImport {
   readonly drives: Drives;
@@ -58,7 +65,8 @@ async function listLostNames(output: Output, drives: Drives): Promise<void> {
 /** Checks everything without a cluster. @throws QdfsError WRONG_STATE: something cannot be copied; as `requireQuorums` */
 export async function previewDirectory(output: Output, options: DirectoryImport): Promise<Exit> {
   if (!options.drives.sets.every((set) => hasQuorum(set))) await listLostNames(output, options.drives);
-  return await withMove(output, options, async (move) => {
+  return await withMoveParts(output, options, async (parts) => {
+    const move = new Move(parts);
     const survey = await move.verify(await move.survey());
     for (const { name, objects, versions, sizeBytes } of survey.buckets) {
       const text = `copy ${name}: ${formatMany(objects, "object")}, ${formatMany(versions, "version")}, ${formatSize(sizeBytes)}`;
@@ -81,12 +89,15 @@ export async function importDirectory(
 ): Promise<Exit> {
   for (const root of options.drives.roots) requireMinioStopped(root);
   adviseIfInterrupted(RUN_AGAIN);
-  return await withMove(output, { ...options, canEncrypt: canEncrypt(client.map) }, async (move) => {
+  return await withMoveParts(output, { ...options, canEncrypt: canEncrypt(client.map) }, async (parts) => {
+    using prepared = await PreparedContent.openExisting(indexDirectoryOf(client, options.drives), { ...parts, client });
+    const move = new Move({ ...parts, prepared });
     const target = { client, by: author() };
     let survey = await move.checkPolicies(await move.survey(), client);
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
-    await move.requireRoom(survey, client, `add a disk (${ADDING_GUIDE}), or free some space`);
+    await prepared?.reconcile("move");
+    await move.requireRoom(survey, client, ROOM_HINT);
     survey = await move.verify(survey);
     move.requireNoObstacles();
     const admin = administratorOf(client, addresses, move.runtime);
@@ -101,30 +112,57 @@ export async function importDirectory(
   });
 }
 
+/** Copies only the content, while MinIO may be running. @throws QdfsError as `prepareContent` and `reportPreparation` */
+export async function prepareDirectory(
+  client: Client,
+  output: Output,
+  options: DirectoryImport,
+  bytesPerSec: number | undefined,
+): Promise<Exit> {
+  adviseIfInterrupted(RUN_AGAIN);
+  return await withMoveParts(output, { ...options, canEncrypt: canEncrypt(client.map) }, async (parts) => {
+    const directory = indexDirectoryOf(client, options.drives);
+    using prepared = await PreparedContent.open(directory, { ...parts, client });
+    output.notice(`the final import needs the index in ${directory}. In a container, set XDG_CACHE_HOME to a volume`);
+    const check = async ({ move, survey }: { move: Move; survey: Survey }): Promise<void> =>
+      await move.checkUsers(await move.checkPolicies(survey, client), { client, by: author() });
+    const result = await prepareContent({ ...parts, client, prepared, bytesPerSec, roomHint: ROOM_HINT, check });
+    reportPreparation(output, result, options.leavesOut);
+  });
+}
+
+/** The index is not on MinIO's drives, which may be full or read-only. */
+function indexDirectoryOf({ map }: Client, drives: Drives): string {
+  const source = sha256(Buffer.from(drives.roots.map((root) => realpathSync(root)).sort()[0] ?? "")).slice(0, 16);
+  return join(defaultCacheDir(process.env), "prepared", `${map.clusterId}-${source}`);
+}
+
 function hasPolicies({ buckets }: Survey): boolean {
   return buckets.some(({ record }) => record.policy !== undefined);
 }
 
-async function withMove(output: Output, options: DirectoryImport & Services, work: (move: Move) => Promise<void>): Promise<Exit> {
+async function withMoveParts(
+  output: Output,
+  options: DirectoryImport & Services,
+  work: (parts: MoveParts) => Promise<void>,
+): Promise<Exit> {
   const { root } = options.drives;
   requireQuorums(options.drives);
   const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const inventory = join(temporaryDirectory(), "inventory");
   using report = new MoveReport(output);
   const { progress, onObstacle } = report;
-  await work(
-    new Move({
-      ...minioVariables(output),
-      ...options,
-      root,
-      inventory,
-      runtime: realRuntime("quiet"),
-      pace: new Pace(),
-      progress,
-      onObstacle,
-      output,
-    }),
-  );
+  await work({
+    ...minioVariables(output),
+    ...options,
+    root,
+    inventory,
+    runtime: realRuntime("quiet"),
+    pace: new Pace(),
+    progress,
+    onObstacle,
+    output,
+  });
   return Exit.DONE;
 }
 

@@ -1,31 +1,14 @@
 /** The space that `--prepare` leaves free for the writes of the running MinIO. */
-import { statfsSync, statSync } from "node:fs";
+import type { DriveSpace } from "../../adapters/storage/files/drive-space.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { formatSize } from "../../core/base/units.ts";
 import type { NodeStatus } from "../../core/wire/messages.ts";
-import { asLocalFailure } from "../local/local-failure.ts";
 
 const HEADROOM_SHARE = 0.05;
 
 /** `totalBytes` is the used and the available space of a file system with one of MinIO's drives. */
 export function headroomBytes(totalBytes: number): number {
   return Math.ceil(HEADROOM_SHARE * totalBytes);
-}
-
-export interface DriveSpace {
-  readonly device: string;
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-}
-
-/** @throws QdfsError LOCAL_FILE */
-export function measureDrive(root: string): DriveSpace {
-  try {
-    const { bsize, blocks, bfree, bavail } = statfsSync(root);
-    return { device: String(statSync(root).dev), freeBytes: bavail * bsize, totalBytes: (blocks - bfree + bavail) * bsize };
-  } catch (error) {
-    throw asLocalFailure(error, root);
-  }
 }
 
 export class Headroom {
@@ -36,7 +19,7 @@ export class Headroom {
    * Drives without a DataNode are watched too, because the datasets of a pool share their space. But such a drive is no obstacle
    * if it is full already: that is a reason to move to other disks.
    */
-  constructor(roots: readonly string[], nodes: readonly NodeStatus[], measure = measureDrive) {
+  constructor(roots: readonly string[], nodes: readonly NodeStatus[], measure: (root: string) => DriveSpace) {
     const devices = new Set(nodes.map(({ fileSystem }) => fileSystem?.device));
     this.#measure = measure;
     this.#watched = roots.map((root) => ({ root, ...measure(root) })).filter((one) => devices.has(one.device) || !isLow(one));

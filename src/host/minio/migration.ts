@@ -17,7 +17,7 @@ import type { Batch, Reporter } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+import { NodeState, type NodeStatus } from "../../core/wire/messages.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../frontends/buckets/left-out.ts";
 import { compareAccess } from "../../frontends/iam/gains/compare.ts";
@@ -95,7 +95,8 @@ export class Move {
     const { buckets, unverified, unfinishedUploads, strayFiles } = survey;
     const total = sumOf(buckets);
     const estimate = formatEstimate(estimatedMs(total) + estimatedMs(unverified) / 2);
-    output.notice(`MinIO's directory ${root} has ${formatContents(survey)}. Verifying and copying take about ${estimate}`);
+    const duration = this.#parts.prepared === undefined ? `. Verifying and copying take about ${estimate}` : "";
+    output.notice(`MinIO's directory ${root} has ${formatContents(survey)}${duration}`);
     if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
     if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
     if (survey.remnants > 0)
@@ -152,29 +153,38 @@ export class Move {
   }
 
   /** Returns the size of the whole copy, if what is left of it fits on each file system. @throws QdfsError STORAGE_FULL */
-  async requireRoom({ buckets }: Survey, client: Client, hint: string): Promise<SpaceEstimate> {
-    const { inventory, runtime, pace } = this.#parts;
+  async requireRoom(
+    { buckets }: Survey,
+    client: Client,
+    hint: string,
+    keepBytes?: (status: NodeStatus) => number,
+  ): Promise<SpaceEstimate> {
+    const { inventory, pace, prepared } = this.#parts;
     const [whole, rest] = [new SpaceEstimate(client.map), new SpaceEstimate(client.map)];
     for (const bucket of buckets) {
       // An interrupted copy has stored some of it already.
       const { storedBytes, files } = await client.usage(`/${bucket.name}`);
       const stored = { versions: files, sizeBytes: storedBytes / client.map.policy.n };
-      const restShare = Math.max(0, 1 - spaceFor(stored) / spaceFor(bucket));
-      for await (const [, , , details] of readInventory(inventory, bucket.range)) {
+      const preparedBytes = prepared?.amountIn(bucket.name).sizeBytes ?? 0;
+      const restShare = Math.max(0, 1 - spaceFor(stored) / Math.max(1, spaceFor(bucket) - preparedBytes));
+      for await (const [path, , , details] of readInventory(inventory, bucket.range)) {
         await pace.next();
-        for (const sizeBytes of details?.versionBytes ?? []) {
-          whole.addVersions(sizeBytes);
-          rest.addVersions(sizeBytes, restShare);
-        }
+        const sizes = details?.versionBytes ?? [];
+        for (const sizeBytes of sizes) whole.addVersions(sizeBytes);
+        for (const sizeBytes of prepared?.unpreparedBytes(path, sizes) ?? sizes) rest.addVersions(sizeBytes, restShare);
       }
     }
+    const check = async (): Promise<void> => rest.requireRoomOn(await this.nodesWithSpace(client), hint, keepBytes);
+    await (prepared === undefined ? check() : prepared.makeRoom(check));
+    return whole;
+  }
+
+  /** The DataNodes that are up, once they have reported their space. */
+  async nodesWithSpace(client: Client): Promise<readonly NodeStatus[]> {
     for (let polls = 1; ; polls++) {
       const nodes = (await client.status()).nodes.filter(({ node }) => node.state !== NodeState.DOWN);
-      if (nodes.every(hasReportedSpace) || polls === SPACE_POLLS.count) {
-        rest.requireRoomOn(nodes, hint);
-        return whole;
-      }
-      await sleep(runtime.timers, SPACE_POLLS.pauseMs);
+      if (nodes.every(hasReportedSpace) || polls === SPACE_POLLS.count) return nodes;
+      await sleep(this.#parts.runtime.timers, SPACE_POLLS.pauseMs);
     }
   }
 
@@ -184,13 +194,14 @@ export class Move {
    * @throws QdfsError LOCAL_FILE: MinIO's directory has changed meanwhile; CORRUPT; and errors of the cluster
    */
   async copy(survey: Survey, target: Target, ledger?: Ledger): Promise<AccessReport> {
-    const { root, drives, runtime, progress, pace, leavesOut, output } = this.#parts;
+    const { root, drives, runtime, progress, pace, leavesOut, output, prepared } = this.#parts;
     // From now on, no unencrypted DataNode can join and receive what MinIO had encrypted.
     if (survey.hasEncryptedObjects) await target.client.requireEncryption();
     const before = await readAccessState(target.client, runtime);
     if (!isEmpty(survey.users))
       await new UserAdministration(target.client, runtime, target.by).import(exportFile(survey.users), { partial: leavesOut });
     progress.begin("copying", sumOf(survey.buckets));
+    if (prepared !== undefined) progress.spare({ ...prepared.amountIn(), versions: 0 });
     await inParallel(survey.buckets, BUCKET_BOUNDS, estimatedMs, async (bucket) => {
       if (await ledger?.has(bucket)) return progress.spare(bucket);
       await this.#copyBucket(bucket, target);
@@ -201,6 +212,7 @@ export class Move {
     progress.begin("checking that MinIO's directory has not changed");
     if ((await fingerprintOf(drives, pace)) !== survey.fingerprint || lastRunOf(drives) !== survey.lastRunMs)
       throw changedMeanwhile(root);
+    await prepared?.finish();
     const after = await readAccessState(target.client, runtime);
     const access = await compareAccess(before, after, { runtime });
     for (const line of describeAccess(access)) output.notice(line);
@@ -231,10 +243,10 @@ export class Move {
   }
 
   async #copyBucket({ name, record, range }: SurveyedBucket, { client, by, policyAuthor }: Target): Promise<void> {
-    const { drives, inventory, runtime, pace, progress, output, kmsKey, canEncrypt } = this.#parts;
+    const { drives, inventory, runtime, pace, progress, output, kmsKey, canEncrypt, prepared } = this.#parts;
     const items = () => readInventory(inventory, range);
     const onRead = (sizeBytes: number) => progress.advance(0, sizeBytes);
-    const remote = new DirectoryBucket({ drives, record, items, pace, onRead, kmsKey, canEncrypt });
+    const remote = new DirectoryBucket({ drives, record, items, pace, onRead, kmsKey, canEncrypt, prepared });
     const scope = { bucket: name, prefix: "", directory: `/${name}` };
     const keep = { ...KEEP, policy: record.policy !== undefined };
     const how = { deletes: false, dryRun: false, keep, ...IN_FLIGHT, policyAuthor };

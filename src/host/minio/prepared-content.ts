@@ -3,13 +3,14 @@
  * tag, lock or user comes from here, so the move has nothing to undo if MinIO has changed them since.
  */
 import { createHash } from "node:crypto";
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import * as v from "valibot";
 import type { IndexEntry, PreparedIndex } from "../../adapters/storage/prepared-index.ts";
 import type { Client } from "../../client/client.ts";
 import type { PreparedPut } from "../../client/objects.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../core/base/errors.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { DAY_MS, formatMany, formatSize } from "../../core/base/units.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
@@ -75,6 +76,7 @@ export class PreparedContent implements Disposable {
   readonly #directory: string;
   readonly #index: PreparedIndex;
   readonly #parts: PreparedParts;
+  readonly #ready = new Map<string, Amount>();
   #lastReleased: Put | undefined;
   #hasReleased = false;
   #isClosed = false;
@@ -86,30 +88,31 @@ export class PreparedContent implements Disposable {
     return new PreparedContent(directory, PreparedIndex.open(directory, onDamage), parts);
   }
 
+  /** Undefined if nothing was prepared there. */
+  static async openExisting(directory: string | undefined, parts: PreparedParts): Promise<PreparedContent | undefined> {
+    return directory !== undefined && existsSync(directory) ? await PreparedContent.open(directory, parts) : undefined;
+  }
+
   private constructor(directory: string, index: PreparedIndex, parts: PreparedParts) {
     this.#directory = directory;
     this.#index = index;
     this.#parts = parts;
   }
 
-  /** Whether the DataNodes may soon report more free space. */
-  get hasReleased(): boolean {
-    return this.#hasReleased;
-  }
-
   /** Inline content would gain nothing, because it is read or written together with its metadata. */
-  canPrepare(content: StoredContent | undefined): content is StoredContent {
-    return content !== undefined && !content.inline && content.sizeBytes > this.#parts.client.map.policy.inlineLimitBytes;
+  canPrepare(content: StoredContent): boolean {
+    return !content.inline && content.sizeBytes > this.#parts.client.map.policy.inlineLimitBytes;
   }
 
   find(path: string, content: StoredContent): Put | undefined {
     const put = this.canPrepare(content) ? this.#get(placeOf(path, content)) : undefined;
-    return put?.extents.length ? put : undefined;
+    return put && isComplete(put) ? put : undefined;
   }
 
   /** Notes that MinIO still has these versions. */
   keep(path: string, { versions }: StoredObject): void {
-    for (const { content } of versions) if (this.canPrepare(content)) this.#index.mark(nameOf(path), placeOf(path, content).key);
+    for (const { content } of versions)
+      if (content && this.canPrepare(content)) this.#index.mark(nameOf(path), placeOf(path, content).key);
   }
 
   /** Keeps all content of `BUCKET/KEY`, whose versions cannot be read at the moment. */
@@ -117,28 +120,28 @@ export class PreparedContent implements Disposable {
     this.#index.mark(name);
   }
 
-  /**
-   * Releases the content that the survey has not kept, renews the rest, and forgets what the cluster no longer holds.
-   * @returns what is ready for the move
-   */
-  async reconcile(purpose: keyof typeof RENEW_AFTER_MS): Promise<Amount> {
+  /** Releases the content that the survey has not kept, renews the rest, and forgets what the cluster no longer holds. */
+  async reconcile(purpose: keyof typeof RENEW_AFTER_MS): Promise<void> {
     const { client, progress, output } = this.#parts;
-    const amounts = { ready: NOTHING, lost: NOTHING };
+    let lost = NOTHING;
     progress.begin("checking the prepared content");
     await this.#forEach(async (entry, put) => {
-      const isComplete = put.extents.length > 0;
       // Only another preparation resumes an interrupted put.
-      if (!entry.isMarked || (!isComplete && purpose === "move")) return await this.#release(entry, put);
-      if (!isComplete) return;
+      if (!entry.isMarked || (!isComplete(put) && purpose === "move")) return await this.#release(entry, put);
+      if (!isComplete(put)) return;
       await this.#renew(entry, put, RENEW_AFTER_MS[purpose]);
-      const state = (await client.preparedPuts.countMissing(put)) === 0 ? "ready" : "lost";
-      if (state === "lost") await this.#release(entry, put);
-      amounts[state] = sumOf([amounts[state], { versions: 1, sizeBytes: put.sizeBytes }]);
+      const [bucket = ""] = entry.name.split("/", 1);
+      const amount = { versions: 1, sizeBytes: put.sizeBytes };
+      if ((await client.preparedPuts.countMissing(put)) === 0) this.#ready.set(bucket, sumOf([this.amountIn(bucket), amount]));
+      else {
+        lost = sumOf([lost, amount]);
+        await this.#release(entry, put);
+      }
       progress.advance(1, put.sizeBytes);
     });
-    if (amounts.lost.versions > 0)
-      output.notice(`the prepared content of ${formatAmount(amounts.lost)} has expired or is gone, and is copied again`);
-    return amounts.ready;
+    if (lost.versions > 0)
+      output.notice(`the prepared content of ${formatAmount(lost)} has expired or is gone, and is copied again`);
+    if (this.#ready.size > 0) output.notice(`the content of ${formatAmount(this.amountIn())} is prepared already`);
   }
 
   /** A preparation that runs for days calls this now and then. */
@@ -146,11 +149,31 @@ export class PreparedContent implements Disposable {
     return this.#forEach((entry, put) => this.#renew(entry, put, RENEW_AFTER_MS.preparation));
   }
 
-  /** The sizes of the versions that are ready. */
-  *sizes(): Generator<number, undefined> {
-    for (const { value } of this.#index.entries()) {
-      const { extents, sizeBytes } = parsePut(value);
-      if (extents.length > 0) yield sizeBytes;
+  /** What `reconcile` has found ready, in one bucket or in all. */
+  amountIn(bucket?: string): Amount {
+    return bucket === undefined ? sumOf([...this.#ready.values()]) : (this.#ready.get(bucket) ?? NOTHING);
+  }
+
+  /** Takes the sizes of an object's versions, and returns what each of them has left to store. */
+  unpreparedBytes(path: string, versionBytes: readonly number[]): readonly number[] {
+    const complete = this.#index.getAll(nameOf(path)).map(parsePut).filter(isComplete);
+    const bySize = Map.groupBy(complete, ({ sizeBytes }) => sizeBytes);
+    return versionBytes.map((sizeBytes) => (bySize.get(sizeBytes)?.pop() ? 0 : sizeBytes));
+  }
+
+  /** Runs a check for space. If it fails, gives up the interrupted puts, and repeats it while released chunks are freed. */
+  async makeRoom(check: () => Promise<void>): Promise<void> {
+    const { runtime, pace } = this.#parts;
+    for (let polls = 0; ; polls++) {
+      try {
+        return await check();
+      } catch (error) {
+        if (codeOf(error) !== "STORAGE_FULL") throw error;
+        if (polls === 0) await this.#forEach(async (entry, put) => (isComplete(put) ? undefined : this.#release(entry, put)));
+        if (!this.#hasReleased || polls === FREEING_POLLS.count) throw error;
+      }
+      await sleep(runtime.timers, FREEING_POLLS.pauseMs);
+      await pace.next();
     }
   }
 
@@ -175,16 +198,14 @@ export class PreparedContent implements Disposable {
         yield block;
       }
     }
-    const stored = await client.preparedPuts.store(unfinished, blocks(), content.sizeBytes, previous);
-    this.#set(place, { ...opened, ...stored });
-    return stored;
-  }
-
-  /** Frees what `store` has sent before it failed. */
-  async abandon(path: string, content: StoredContent): Promise<void> {
-    const place = placeOf(path, content);
-    const put = this.#get(place);
-    if (put !== undefined) await this.#release(place, put);
+    try {
+      const stored = await client.preparedPuts.store(unfinished, blocks(), content.sizeBytes, previous);
+      this.#set(place, { ...opened, ...stored });
+      return stored;
+    } catch (error) {
+      if (codeOf(error) === "CORRUPT") await this.#release(place, opened);
+      throw error;
+    }
   }
 
   /** Notes that the move has made the content a version. */
@@ -243,7 +264,7 @@ export class PreparedContent implements Disposable {
     await this.#parts.client.preparedPuts.release(put);
     this.#index.delete(name, key);
     this.#hasReleased = true;
-    if (put.extents.length > 0) this.#lastReleased = put;
+    if (isComplete(put)) this.#lastReleased = put;
   }
 
   #get({ name, key }: Place): Put | undefined {
@@ -257,6 +278,10 @@ export class PreparedContent implements Disposable {
   }
 }
 
+function isComplete({ extents }: Put): boolean {
+  return extents.length > 0;
+}
+
 function parsePut(value: string): Put {
   return v.parse(Put, JSON.parse(value));
 }
@@ -266,7 +291,7 @@ export function nameOf(path: string): string {
   return `${path.slice(0, path.indexOf("/"))}/${keyAt(path)}`;
 }
 
-/** The name of each part's file has the ID of its data directory, which MinIO chooses anew for every upload. */
+/** The name of each part's file has the ID of its data directory, which is new for every upload. Old formats have only the ETag. */
 function placeOf(path: string, content: StoredContent): Place {
   const parts = content.parts.map(({ file, sizeBytes }) => [file, sizeBytes]);
   const identity = JSON.stringify([parts, etagOf(content), content.sizeBytes]);

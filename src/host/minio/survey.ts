@@ -22,6 +22,7 @@ import { type LiveParts, readSteadily } from "./live-changes.ts";
 import { SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
 import { requireAllPools } from "./pools.ts";
+import type { PreparedContent } from "./prepared-content.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
 import { checkServerConfig } from "./server-config.ts";
 import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
@@ -48,6 +49,8 @@ export interface SurveyParts extends Services, LiveParts {
   readonly pace: Pace;
   readonly progress: MoveProgress;
   readonly onObstacle: OnObstacle;
+  /** The survey notes which of it MinIO still has. Prepared content was verified when it was stored. */
+  readonly prepared?: PreparedContent | undefined;
 }
 
 export interface SurveyedBucket extends Amount {
@@ -224,7 +227,9 @@ class MetadataPass {
           const voted = this.#vote(found.path);
           if (voted === undefined) return undefined;
           checkedName(`/${name}`);
-          await checkObject(unsealObject(voted, found.path, this.#parts), isVersioned, pace);
+          const unsealed = unsealObject(voted, found.path, this.#parts);
+          await checkObject(unsealed, isVersioned, pace);
+          this.#parts.prepared?.keep(found.path, unsealed);
           return voted;
         });
         if (object === undefined) continue;
@@ -290,6 +295,7 @@ async function checkObject({ directory, versions }: StoredObject, isVersioned: b
 export async function verifyContent(parts: SurveyParts, survey: Survey): Promise<Survey> {
   if (survey.unverified.versions === 0) return survey;
   parts.progress.begin("verifying MinIO's objects", survey.unverified);
+  if (parts.prepared !== undefined) parts.progress.spare(parts.prepared.amountIn());
   const next = `${parts.inventory}.new`;
   using inventory = new InventoryWriter(next);
   const buckets: SurveyedBucket[] = [];
@@ -338,5 +344,5 @@ async function verifyObject(parts: SurveyParts, [path, checksum]: Item): Promise
     return parts.onChanged(path);
   }
   for (const { content } of unsealObject(object, path, parts).versions)
-    if (isInFiles(content)) await verifyVersion(parts, object.directory, content);
+    if (isInFiles(content) && !parts.prepared?.find(path, content)) await verifyVersion(parts, object.directory, content);
 }

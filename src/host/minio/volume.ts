@@ -11,6 +11,7 @@ import type { Client } from "../../client/client.ts";
 import { sumBy } from "../../core/base/arithmetic.ts";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { KMS_VARIABLE } from "../../core/base/minio-kms-key.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
@@ -29,6 +30,8 @@ import {
   writeMoveRecord,
 } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
+import { type PreparationParts, type PreparationResult, prepareContent } from "./preparation.ts";
+import { PreparedContent } from "./prepared-content.ts";
 import { type RemovalCounts, removeCopied } from "./remove.ts";
 import type { SpaceEstimate } from "./room.ts";
 import { requireMinioStopped } from "./running.ts";
@@ -37,6 +40,7 @@ import { RUN_AS_OWNER } from "./unreadable.ts";
 import { isGone, type VotedObject } from "./vote.ts";
 
 const INVENTORY = "moved-objects.jsonl";
+const PREPARED = "prepared";
 const REMNANTS = "stale-remnants.jsonl";
 /** An object takes a directory and an `xl.meta` on each of MinIO's drives. */
 const MINIO_OVERHEAD_BYTES = 4_096;
@@ -46,7 +50,11 @@ export interface VolumeFlags {
   readonly ignoreMinio: boolean;
   readonly removeMinio: boolean;
   readonly leaveOut: boolean;
+  /** Only copy the content. MinIO may be running. */
+  readonly prepare?: boolean;
 }
+
+export type VolumeParts = Omit<MoveParts, "root" | "drives" | "inventory">;
 
 /** What a move onto several disks adds to the copy. */
 export interface CopyHooks {
@@ -54,6 +62,8 @@ export interface CopyHooks {
   prepare(client: Client, isResumed: boolean): Promise<void>;
   /** May refuse the copy. `minioBytes` is what the objects take on all of MinIO's drives. */
   checkSize(estimate: SpaceEstimate, minioBytes: number): void;
+  /** Ends a preparation. It waits for work that the DataNodes would otherwise do while S3 is down. */
+  settle(client: Client): Promise<void>;
   /** Runs before the move is recorded as done, so an interruption cannot skip it. */
   finish(client: Client): Promise<void>;
 }
@@ -97,12 +107,13 @@ export class MinioVolume {
    * @param directories the only directory of a server, or the list of a machine
    * @throws QdfsError DATA_DIR_UNUSABLE, LOCAL_FILE; WRONG_STATE: --remove-minio before the move is done
    */
-  constructor(directories: string | readonly string[], { ignoreMinio, removeMinio, leaveOut }: VolumeFlags) {
+  constructor(directories: string | readonly string[], { ignoreMinio, removeMinio, leaveOut, prepare }: VolumeFlags) {
     this.#isList = typeof directories !== "string";
     this.roots = [directories].flat().map((directory) => resolve(directory));
     this.root = this.roots[0] ?? "";
     this.clusterDir = clusterDirOf(this.root);
     this.#records = readMoveRecords(this.roots);
+    if (prepare) this.#requireNoCopy();
     const [done] = this.#done.values();
     if (done !== undefined) {
       for (const [root, record] of this.#done) this.#requireNoRun(root, record, ignoreMinio);
@@ -112,7 +123,7 @@ export class MinioVolume {
       return;
     }
     const { missing } = openMinioDrives(this.roots);
-    for (const root of this.roots) requireMinioStopped(root);
+    if (!prepare) for (const root of this.roots) requireMinioStopped(root);
     if (missing > 0 && !leaveOut) {
       const hint = "list all drives, and check that they are mounted. If the missing ones are lost, add --leave-out";
       throw new QdfsError(
@@ -125,6 +136,7 @@ export class MinioVolume {
       const hint = "start without it, and try the copy before you delete the original";
       throw new QdfsError("WRONG_STATE", "--remove-minio needs a finished copy of MinIO's data. Nothing was changed", { hint });
     }
+    this.#requirePreparedDirectories();
     const unrecorded = this.roots.filter((root) => !this.#records.has(root));
     for (const root of unrecorded) this.#requireNoCluster(root);
     for (const root of unrecorded) this.#begin(root);
@@ -151,6 +163,51 @@ export class MinioVolume {
         if (systemCodeOf(error) === undefined) throw error;
       }
     return undefined;
+  }
+
+  #requireNoCopy(): void {
+    if (this.isDone) {
+      const hint = `start without --prepare. Or ${this.#renameAdvice()}`;
+      throw new QdfsError("WRONG_STATE", "MinIO's data has been copied already, so there is nothing to prepare", { hint });
+    }
+    if (this.#records.values().some((record) => record.state === "copying" && record.fingerprint)) {
+      const hint = `if MinIO's data has not changed since, stop MinIO and start without --prepare. Or ${this.#deleteAdvice()}`;
+      throw new QdfsError("WRONG_STATE", "the copy of MinIO's data has begun, so it can no longer be prepared", { hint });
+    }
+  }
+
+  /** Undefined unless `--prepare` has founded the cluster, and the copy has not begun. */
+  get #preparedDirectories(): number | undefined {
+    return [...this.#records.values()].flatMap((record) => (record.state === "copying" && record.preparedDirectories) || [])[0];
+  }
+
+  #requirePreparedDirectories(): void {
+    const count = this.#preparedDirectories;
+    if (count === undefined || (count === this.roots.length && count === this.#records.size)) return;
+    const hint = `list the same directories, and check that they are mounted. Or ${this.#deleteAdvice()}`;
+    throw new QdfsError("DATA_DIR_UNUSABLE", "--prepare has run with other directories. Nothing was changed", { hint });
+  }
+
+  /** Without a preparation, the key would have encrypted the new cluster. */
+  #requirePreparedKey({ kmsKey, canEncrypt }: VolumeParts): void {
+    if (this.#preparedDirectories === undefined || kmsKey === undefined || canEncrypt) return;
+    const message = `--prepare has run without ${KMS_VARIABLE}, so the copy would not be encrypted`;
+    throw new QdfsError("WRONG_STATE", message, { hint: this.#deleteAdvice() });
+  }
+
+  /** This is only for a cluster that has never served. */
+  #deleteAdvice(): string {
+    return shellCommand`to begin anew, delete the unfinished copy: rm -r ${[...this.#records.keys()].map(clusterDirOf)}`;
+  }
+
+  #roomAdvice(command: string): string {
+    const ways = this.#isList ? "enlarge the drives, or start qdfs on others" : "enlarge the volume, or start qdfs on another";
+    return `${ways} and run: ${command}`;
+  }
+
+  /** The preparation may have listed another drive first. */
+  #findPrepared(): string | undefined {
+    return this.roots.map((root) => join(clusterDirOf(root), PREPARED)).find((directory) => existsSync(directory));
   }
 
   #requireNoCluster(root: string): void {
@@ -216,14 +273,52 @@ export class MinioVolume {
   }
 
   /**
+   * Stores the content of the objects for a later `copyInto`. The cluster must be running, which locks out other processes.
+   * @throws QdfsError WRONG_STATE; and as `prepareContent`
+   */
+  async prepareInto(
+    client: Client,
+    parts: VolumeParts & Pick<PreparationParts, "bytesPerSec">,
+    hooks?: CopyHooks,
+  ): Promise<PreparationResult> {
+    const { roots, clusterDir } = this;
+    this.#records = readMoveRecords(roots);
+    this.#requireNoCopy();
+    this.#requirePreparedKey(parts);
+    const drives = openMinioDrives(roots);
+    await hooks?.prepare(client, this.#preparedDirectories !== undefined);
+    for (const root of roots) this.#store(root, { state: "copying", isList: this.#isList, preparedDirectories: roots.length });
+    using prepared = await PreparedContent.open(this.#findPrepared() ?? join(clusterDir, PREPARED), { ...parts, client });
+    let minioBytes = 0;
+    const undo = shellCommand`To free what is prepared here: rm -r ${roots.map(clusterDirOf)}`;
+    const result = await prepareContent({
+      ...parts,
+      root: drives.root,
+      drives,
+      inventory: join(clusterDir, INVENTORY),
+      client,
+      prepared,
+      roomHint: `${this.#roomAdvice(shellCommand`qdfs import --prepare ${drives.roots}`)}\n${undo}`,
+      onVoted: (_, object) => {
+        if (!isGone(object)) minioBytes += estimateMinioBytes(object);
+      },
+      check: ({ estimate }) => hooks?.checkSize(estimate, minioBytes),
+    });
+    parts.progress.begin("waiting for the disks");
+    await hooks?.settle(client);
+    return result;
+  }
+
+  /**
    * Checks and copies, or continues an interrupted copy. The cluster must be running, which locks out other processes.
    * @returns what was copied and how many things were left out, or undefined if another process has done it meanwhile
    * @throws QdfsError WRONG_STATE: there are obstacles; STORAGE_FULL; DATA_DIR_UNUSABLE; and as `Move.copy`
    */
-  async copyInto(target: Target, parts: Omit<MoveParts, "root" | "drives" | "inventory">, hooks?: CopyHooks) {
+  async copyInto(target: Target, parts: VolumeParts, hooks?: CopyHooks) {
     const { roots, clusterDir } = this;
     this.#records = readMoveRecords(roots);
     if (this.isDone) return undefined;
+    this.#requirePreparedKey(parts);
     const earlier = [...this.#records.values()]
       .filter((record) => record.state === "copying")
       .find((record) => record.fingerprint);
@@ -238,7 +333,8 @@ export class MinioVolume {
       if (isGone(object)) remnants.add(itemOf(path, object));
       else minioBytes += estimateMinioBytes(object);
     };
-    const move = new Move({ ...parts, root: drives.root, drives, inventory, onVoted });
+    using prepared = await PreparedContent.openExisting(this.#findPrepared(), { ...parts, client: target.client });
+    const move = new Move({ ...parts, root: drives.root, drives, inventory, onVoted, prepared });
     const cluster = target.client.map.clusterId;
     let survey: Survey = await move.survey();
     remnants.sync();
@@ -249,13 +345,9 @@ export class MinioVolume {
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
     parts.progress.begin("checking the disks and their space");
-    await hooks?.prepare(target.client, earlier !== undefined);
-    const ways = this.#isList ? "enlarge the drives, or start qdfs on others" : "enlarge the volume, or start qdfs on another";
-    const estimate = await move.requireRoom(
-      survey,
-      target.client,
-      `${ways} and run: ${shellCommand`qdfs import ${drives.roots}`}`,
-    );
+    await hooks?.prepare(target.client, earlier !== undefined || this.#preparedDirectories !== undefined);
+    await prepared?.reconcile("move");
+    const estimate = await move.requireRoom(survey, target.client, this.#roomAdvice(shellCommand`qdfs import ${drives.roots}`));
     hooks?.checkSize(estimate, minioBytes);
     if (!earlier?.isAllVerified || parts.leavesOut) survey = await move.verify(survey);
     move.requireNoObstacles();

@@ -33,8 +33,10 @@ export function encryptVersion(name: string, text: string, kmsKey: Uint8Array): 
   const context = Buffer.from(JSON.stringify({ [name.split("/")[0]]: name }));
   const seal = (bytes: Uint8Array, key: Uint8Array): Buffer => encryptPackages([bytes], key)[0];
   const sealedDataKey = gcm(deriveKey(kmsKey, iv), nonce, context).encrypt(dataKey);
+  const plain = Buffer.from(text);
+  const pieces = Array.from({ length: Math.ceil(plain.length / 65_536) }, (_, at) => plain.subarray(at << 16, (at + 1) << 16));
   return {
-    body: seal(Buffer.from(text), objectKey),
+    body: Buffer.concat(encryptPackages(pieces, objectKey)),
     headers: { etag: seal(Buffer.from(Bun.MD5.hash(text, "hex"), "hex"), deriveKey(objectKey, "SSE-etag")).toString("hex") },
     internal: {
       [SEALING.algorithm]: "DAREv2-HMAC-SHA256",

@@ -6,6 +6,7 @@ import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { isRustfsVolume } from "../../../host/minio/rustfs.ts";
 import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
+import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
 import type { Output } from "../../output/output.ts";
 
 export class ImportCommand extends WriteCommand {
@@ -46,6 +47,9 @@ export class ImportCommand extends WriteCommand {
       its buckets are then checked and copied, with everything that --preserve keeps, and so are its users. --dry-run needs no
       cluster for that. A missing drive needs --leave-out.
 
+      --prepare copies only the content from that directory, while MinIO still serves. It creates no bucket, object or user, and
+      can be repeated. Its index is in ~/.cache/qdfs/prepared, so run the final import as the same user on the same machine.
+
       If you copy MinIO's directory with --leave-out, qdfs records the objects that it could not copy. --left-out later fetches
       exactly those objects from the running MinIO, for all buckets or for the one in URL. It skips every object that was
       written or deleted here since, so you can run it while your programs use the cluster.
@@ -56,6 +60,7 @@ export class ImportCommand extends WriteCommand {
       ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
       ["See what MinIO's directory holds, and what cannot be copied", "$0 import --dry-run /old/minio"],
+      ["Copy the content while MinIO still serves", "$0 import --prepare /old/minio"],
       ["Fetch the objects that a migration has left out", "$0 import --left-out http://10.0.0.7:9100"],
     ],
   });
@@ -73,6 +78,8 @@ export class ImportCommand extends WriteCommand {
   readonly leftOut = Option.Boolean("--left-out", false, {
     description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",
   });
+  readonly prepare = prepareOption();
+  readonly prepareRate = prepareRateOption();
   readonly rootUser = Option.String("--root-user", {
     description: "NAME the root user of MinIO's directory, who may own service accounts (default: MINIO_ROOT_USER)",
   });
@@ -100,8 +107,10 @@ export class ImportCommand extends WriteCommand {
   override async run(output: Output): Promise<Exit> {
     if (this.rest.length > 1 && (this.leftOut || !this.#isMinioDirectory()))
       throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");
+    const bytesPerSec = prepareRateOf(this);
+    if (this.prepare && (this.leftOut || !this.#isMinioDirectory())) throw nothingToPrepare();
     if (this.leftOut) return await this.fetchLeftOut(output);
-    if (this.#isMinioDirectory()) return await this.fromDirectory(output);
+    if (this.#isMinioDirectory()) return await this.fromDirectory(output, bytesPerSec);
     if (this.leaveOut || this.rootUser !== undefined)
       throw new QdfsError("BAD_USAGE", "--leave-out and --root-user apply only to a directory of MinIO", {
         hint: "--left-out fetches the objects that a move has left out",
@@ -133,15 +142,18 @@ export class ImportCommand extends WriteCommand {
     return await this.withClient((client) => importLeftOut(client, output, source, this.dryRun));
   }
 
-  private async fromDirectory(output: Output): Promise<Exit> {
+  private async fromDirectory(output: Output, bytesPerSec: number | undefined): Promise<Exit> {
     const { rest, endpointUrl, profile, preserve } = this;
     if (this.deletes || [endpointUrl, profile, preserve].some((value) => value !== undefined))
       throw new QdfsError("BAD_USAGE", "a directory of MinIO takes no --delete, --endpoint-url, --profile or --preserve");
-    const { findDrives, importDirectory, previewDirectory } = await import("../../transfers/import-directory.ts");
+    const { findDrives, importDirectory, prepareDirectory, previewDirectory } = await import(
+      "../../transfers/import-directory.ts"
+    );
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const drives = findDrives([this.url, ...rest]);
     const options = { drives, leavesOut: this.leaveOut, rootUser };
     if (this.dryRun) return await previewDirectory(output, options);
+    if (this.prepare) return await this.withClient((client) => prepareDirectory(client, output, options, bytesPerSec));
     return await this.withClient((client) => importDirectory(client, this.addresses(), output, options));
   }
 }
