@@ -22,7 +22,7 @@ export const TAKEOVER_BUGS: readonly UnitTestBug[] = [
     ["a move begins beside an unusable directory", "!failure.details.isMinio", "false", "left untouched"],
   ]),
   ...disabledGuards("src/host/minio/bare-objects.ts", "test/host/minio/in-place.test.ts", [
-    ["an empty store begins on bare objects", 'existsSync(join(directory, "xl.meta"))', "false", "no store begins"],
+    ["an empty store begins on bare objects", "existsSync(metadataFileIn(directory))", "false", "no store begins"],
   ]),
   ...disabledGuards("src/host/minio/readiness.ts", "test/host/minio/in-place.test.ts", [
     ["the originals go while a disk is away", "away.length > 0", "false", "removal waits"],
