@@ -177,7 +177,11 @@ export class MinioTakeover implements StartupHooks {
     }
     if (withoutCopy > 0) {
       const text = `--remove-minio kept ${formatMany(withoutCopy, "object")} whose copy is missing or damaged`;
-      const advice = "If `qdfs doctor` finds nothing, they were deleted in qdfs, and you can delete MinIO's buckets yourself";
+      const next =
+        keptObjects > withoutCopy + fetched
+          ? "but MinIO's buckets also have other objects that you may need"
+          : "and you can delete MinIO's buckets yourself";
+      const advice = `If \`qdfs doctor\` finds nothing, they were deleted in qdfs, ${next}`;
       this.#output.warning(`${text}. ${advice}`, { minioWithoutCopy: withoutCopy });
     }
     if (fetched > 0) {
