@@ -35,8 +35,8 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
     ],
     [
       "a recheck quarantines a new copy whose row is being committed",
-      "this.#arriving.has(chunk) || this.#leaving.has(chunk) || !this",
-      "this.#leaving.has(chunk) || !this",
+      "return !this.#arriving.has(chunk) && !this.#leaving.has(chunk)",
+      "return !this.#leaving.has(chunk)",
     ],
     [
       "a put of other bytes under a stored chunk's ID is acknowledged",

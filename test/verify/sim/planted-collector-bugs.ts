@@ -96,7 +96,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["stray files are deleted without any replicas", "nodes.length === 0", "false", "no replicas"],
   ]),
   ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/stray-files.test.ts", [
-    ["a shard is deleted like a stray chunk", "=> !isShardName(name)", "=> true", "shard files"],
+    ["a shard is deleted like a stray chunk", "strays.filter((name) => !isShardName(name))", "strays", "shard files"],
   ]),
   ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/stray-files.test.ts", [
     ["a stray file is deleted while replicas change", "number !== map.partitions[partition]?.number", "false", "have changed"],
