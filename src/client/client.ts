@@ -94,6 +94,7 @@ import { finishMove, moveDirectory } from "./files/rename-directory.ts";
 import { move } from "./files/rename-file.ts";
 import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
+import { findUpload, type UnfinishedUpload } from "./files/unfinished-upload.ts";
 import { findVersion, removeVersion, versionsOf } from "./files/versions.ts";
 import { watch } from "./files/watch.ts";
 import type {
@@ -214,6 +215,11 @@ export class Client implements FileClient {
    */
   savingSpace(): Client {
     return new Client({ ...this.#ports, savesSpace: true }, this.#defaults);
+  }
+
+  /** The unfinished put with this `resumeKey`, if there is one. */
+  async findUpload(path: string, resumeKey: string): Promise<UnfinishedUpload | undefined> {
+    return await findUpload(this.#ports, checkedName(path), resumeKey);
   }
 
   /** For dry runs: fails as any change of this path would if its bucket is read-only. @throws QdfsError NOT_ALLOWED */

@@ -79,7 +79,7 @@ export class MinioTakeover implements StartupHooks {
     try {
       using report = new MoveReport(this.#output);
       const parts = { ...this.#partsOf(cluster, client, report), bytesPerSec: prepareRateOf(this.#flags) };
-      this.#preparation = await this.volume.prepareInto(client, parts, hooks);
+      this.#preparation = await this.volume.prepareInto(client.savingSpace(), parts, hooks);
     } catch (error) {
       if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;
     } finally {
@@ -117,7 +117,7 @@ export class MinioTakeover implements StartupHooks {
       const { withBucketRules } = await import("../../frontends/buckets/rule-guard.ts");
       const writer = withBucketRules(client, runtime, "recovery", ({ message }) => output.notice(`warning: ${message}`));
       const copied = await withPolicyAuthor(administratorOf(client, [address], runtime), (policyAuthor) =>
-        this.volume.copyInto({ client: writer, by: author(), policyAuthor }, parts, hooks),
+        this.volume.copyInto({ client: writer.savingSpace(), by: author(), policyAuthor }, parts, hooks),
       );
       if (copied === undefined) return;
       const leftOut = copied.leftOut > 0 ? `; ${formatMany(copied.leftOut, "item")} left out` : "";

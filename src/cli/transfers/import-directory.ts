@@ -8,6 +8,7 @@ import type { Client } from "../../client/connect.ts";
 import { sha256 } from "../../core/base/checksum.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
@@ -24,6 +25,7 @@ import { prepareContent } from "../../host/minio/preparation.ts";
 import { PreparedContent } from "../../host/minio/prepared-content.ts";
 import { requireMinioStopped } from "../../host/minio/running.ts";
 import type { Survey } from "../../host/minio/survey.ts";
+import { estimateMinioBytes } from "../../host/minio/volume.ts";
 import { keyAt, walkDrives } from "../../host/minio/walk.ts";
 import { withPolicyAuthor } from "../../host/provisioning/policy-author.ts";
 import { administratorOf } from "../administration/administrator.ts";
@@ -34,6 +36,7 @@ import { adviseIfInterrupted } from "../process/signals.ts";
 import { minioKmsOf } from "../serve/minio-encryption.ts";
 import { minioProvidersOf } from "../serve/minio-openid.ts";
 import { minioWebhooksOf } from "../serve/minio-webhooks.ts";
+import { forecastInPlace } from "./in-place-forecast.ts";
 
 const ROOM_HINT = `add a disk (${ADDING_GUIDE}), or free some space`;
 
@@ -62,19 +65,38 @@ async function listLostNames(output: Output, drives: Drives): Promise<void> {
     }
 }
 
-/** Checks everything without a cluster. @throws QdfsError WRONG_STATE: something cannot be copied; as `requireQuorums` */
-export async function previewDirectory(output: Output, options: DirectoryImport): Promise<Exit> {
+/**
+ * Checks everything without a cluster, while MinIO may be running.
+ * @throws QdfsError WRONG_STATE: something cannot be copied; as `requireQuorums`
+ */
+export async function previewDirectory(output: Output, options: DirectoryImport, verifies = true): Promise<Exit> {
   if (!options.drives.sets.every((set) => hasQuorum(set))) await listLostNames(output, options.drives);
   return await withMoveParts(output, options, async (parts) => {
-    const move = new Move(parts);
-    const survey = await move.verify(await move.survey());
+    let [minioBytes, changed] = [0, 0];
+    const move = new Move({
+      ...parts,
+      onVoted: (_, object) => {
+        minioBytes += estimateMinioBytes(object);
+      },
+      onChanged: (path) => {
+        changed += 1;
+        output.explain(`${oneLine(path)} has changed meanwhile`);
+      },
+    });
+    const beganMs = performance.now();
+    let survey = await move.survey();
+    const inPlace = await forecastInPlace(output, parts, { survey, minioBytes, scanMs: performance.now() - beganMs });
+    if (verifies) survey = await move.verify(survey);
+    else output.notice("the content of large objects was not verified, so the move may still find damage");
+    if (changed > 0) output.notice(`skipped the check of ${formatMany(changed, "object")} that changed during the dry run`);
     for (const { name, objects, versions, sizeBytes } of survey.buckets) {
       const text = `copy ${name}: ${formatMany(objects, "object")}, ${formatMany(versions, "version")}, ${formatSize(sizeBytes)}`;
       output.row({ action: "copy", bucket: name, objects, versions, sizeBytes }, text);
     }
     const neededBytes = spaceFor(totalsOf(survey));
     const text = `this would copy ${formatContents(survey)}. Each replica needs about ${formatSize(neededBytes)}`;
-    output.row({ event: "done", dryRun: true, ...totalsOf(survey), neededBytes, leftOut: move.obstacles }, text);
+    const findings = { leftOut: move.obstacles, verified: verifies, changed, inPlace };
+    output.row({ event: "done", dryRun: true, ...totalsOf(survey), neededBytes, ...findings }, text);
     if (survey.buckets.length > 0) output.notice(LEVEL_NOTICE);
     move.requireNoObstacles();
   });

@@ -27,9 +27,22 @@ export interface UnfinishedUpload {
   readonly isOld: boolean;
 }
 
+function registerOf(path: Path, key: string): Path {
+  return uploadName(path, sha256(new TextEncoder().encode(key)).slice(0, 16));
+}
+
+/** The unfinished upload with this key, if there is one. */
+export async function findUpload(ports: UploadPorts, path: Path, key: string): Promise<UnfinishedUpload | undefined> {
+  const request = { path: registerOf(path, key), version: 0, want: "content", budgetMs: ports.holder.budgetMs } as const;
+  const read = await readStrong(ports, request);
+  if (!isLive(read.head)) return undefined;
+  const upload = new TextDecoder().decode(await inlineContent(ports, request, read, read.head.current));
+  return { register: request.path, upload, isOld: true };
+}
+
 /** Begins the upload with this key, or finds and renews it, so that it does not expire during the put. */
 export async function openUpload(ports: UploadPorts, path: Path, key: string, by: string): Promise<UnfinishedUpload> {
-  const register = uploadName(path, sha256(new TextEncoder().encode(key)).slice(0, 16));
+  const register = registerOf(path, key);
   for (;;) {
     const request = { path: register, version: 0, want: "content", budgetMs: ports.holder.budgetMs } as const;
     const read = await readStrong(ports, request);

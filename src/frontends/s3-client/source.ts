@@ -18,6 +18,8 @@ export interface OpenedObject {
   readonly mayHaveRandomEtag?: boolean;
   /** The cluster has this content already. The body may then stay unread, so the ETag must be verified and final. */
   readonly prepared?: PreparedPut | undefined;
+  /** Lets another run continue an interrupted put of this content. */
+  readonly resumeKey?: string | undefined;
 }
 
 export type SettingName = "versioning" | "object-lock" | "lifecycle" | "tagging";

@@ -33,7 +33,9 @@ import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.t
 import { copyBucket, type ImportOptions } from "../../frontends/s3/import/copy-bucket.ts";
 import { storeServiceSettings } from "./bucket-services.ts";
 import { fingerprintOf, lastRunOf } from "./directory.ts";
+import { estimateDowntime } from "./downtime.ts";
 import { type Obstacle, reportRights, settingObstacle, type WarningOutput } from "./findings.ts";
+import { checkAfterFreeing, freeInterruptedPuts, storedIn } from "./interrupted-copy.ts";
 import { readInventory } from "./inventory.ts";
 import { type Amount, estimatedMs, formatEstimate, sumOf } from "./progress.ts";
 import { hasReportedSpace } from "./readiness.ts";
@@ -52,6 +54,8 @@ export interface MoveParts extends SurveyParts {
   readonly output: Reporter & WarningOutput;
   /** Copy the rest if there are obstacles. */
   readonly leavesOut: boolean;
+  /** See `freeInterruptedPuts`. */
+  readonly isResumedInPlace?: boolean;
 }
 
 export interface Target {
@@ -93,9 +97,12 @@ export class Move {
     const { root, output } = this.#parts;
     const survey = await surveyMetadata(this.#parts);
     const { buckets, unverified, unfinishedUploads, strayFiles } = survey;
-    const total = sumOf(buckets);
-    const estimate = formatEstimate(estimatedMs(total) + estimatedMs(unverified) / 2);
-    const duration = this.#parts.prepared === undefined ? `. Verifying and copying take about ${estimate}` : "";
+    const workload = { all: sumOf(buckets), inFiles: unverified, drives: this.#parts.drives.roots.length };
+    const estimate = formatEstimate(estimateDowntime(workload).unpreparedMs);
+    const duration =
+      this.#parts.prepared === undefined && this.#parts.onChanged === undefined
+        ? `. Verifying and copying take about ${estimate}`
+        : "";
     output.notice(`MinIO's directory ${root} has ${formatContents(survey)}${duration}`);
     if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
     if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
@@ -159,23 +166,28 @@ export class Move {
     hint: string,
     keepBytes?: (status: NodeStatus) => number,
   ): Promise<SpaceEstimate> {
-    const { inventory, pace, prepared } = this.#parts;
+    const { inventory, pace, prepared, output } = this.#parts;
     const [whole, rest] = [new SpaceEstimate(client.map), new SpaceEstimate(client.map)];
     for (const bucket of buckets) {
-      // An interrupted copy has stored some of it already.
-      const { storedBytes, files } = await client.usage(`/${bucket.name}`);
-      const stored = { versions: files, sizeBytes: storedBytes / client.map.policy.n };
-      const preparedBytes = prepared?.amountIn(bucket.name).sizeBytes ?? 0;
-      const restShare = Math.max(0, 1 - spaceFor(stored) / Math.max(1, spaceFor(bucket) - preparedBytes));
+      // An interrupted copy has stored the first objects already.
+      let skippedBytes = spaceFor(await storedIn(client, bucket.name, this.#parts));
       for await (const [path, , , details] of readInventory(inventory, bucket.range)) {
         await pace.next();
         const sizes = details?.versionBytes ?? [];
         for (const sizeBytes of sizes) whole.addVersions(sizeBytes);
-        for (const sizeBytes of prepared?.unpreparedBytes(path, sizes) ?? sizes) rest.addVersions(sizeBytes, restShare);
+        for (const sizeBytes of prepared?.unpreparedBytes(path, sizes) ?? sizes) {
+          const ownBytes = spaceFor({ versions: 1, sizeBytes });
+          rest.addVersions(sizeBytes, Math.max(0, 1 - skippedBytes / ownBytes));
+          skippedBytes = Math.max(0, skippedBytes - ownBytes);
+        }
       }
     }
     const check = async (): Promise<void> => rest.requireRoomOn(await this.nodesWithSpace(client), hint, keepBytes);
-    await (prepared === undefined ? check() : prepared.makeRoom(check));
+    await checkAfterFreeing(this.#parts, check, async () => {
+      const hasFreed = [await prepared?.releaseIncomplete(), await freeInterruptedPuts(client, this.#parts)].includes(true);
+      if (hasFreed) output.notice("the room is short, so qdfs is freeing the chunks of unfinished and outdated copies");
+      return hasFreed;
+    });
     return whole;
   }
 

@@ -161,20 +161,10 @@ export class PreparedContent implements Disposable {
     return versionBytes.map((sizeBytes) => (bySize.get(sizeBytes)?.pop() ? 0 : sizeBytes));
   }
 
-  /** Runs a check for space. If it fails, gives up the interrupted puts, and repeats it while released chunks are freed. */
-  async makeRoom(check: () => Promise<void>): Promise<void> {
-    const { runtime, pace } = this.#parts;
-    for (let polls = 0; ; polls++) {
-      try {
-        return await check();
-      } catch (error) {
-        if (codeOf(error) !== "STORAGE_FULL") throw error;
-        if (polls === 0) await this.#forEach(async (entry, put) => (isComplete(put) ? undefined : this.#release(entry, put)));
-        if (!this.#hasReleased || polls === FREEING_POLLS.count) throw error;
-      }
-      await sleep(runtime.timers, FREEING_POLLS.pauseMs);
-      await pace.next();
-    }
+  /** Gives up the interrupted puts. Returns whether this run has released anything, so that more space may become free. */
+  async releaseIncomplete(): Promise<boolean> {
+    await this.#forEach(async (entry, put) => (isComplete(put) ? undefined : this.#release(entry, put)));
+    return this.#hasReleased;
   }
 
   /** Reads the content once, and verifies it on the way. @throws QdfsError CORRUPT, LOCAL_FILE; and errors of the cluster */

@@ -8,6 +8,7 @@ import type { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import type { BucketRecord } from "./bucket-record.ts";
 import { blocksOf, inlineContent } from "./content.ts";
 import type { Drives } from "./drives.ts";
+import { resumeKeyFor } from "./interrupted-copy.ts";
 import type { Item } from "./inventory.ts";
 import type { Pace } from "./pace.ts";
 import type { PreparedContent } from "./prepared-content.ts";
@@ -84,7 +85,13 @@ export class DirectoryBucket implements SourceBucket {
     for (const name of Object.values(LOCK)) if (headers.get(name) === "") headers.delete(name);
     const body = isInMemory ? inlineContent(content) : this.#counted(blocksOf(directory, content));
     if (isInMemory) this.#parts.onRead?.(content.sizeBytes);
-    const opened = { headers, body, storedHeaders: storedHeadersOf(content), isVerified: true };
+    const opened = {
+      headers,
+      body,
+      storedHeaders: storedHeadersOf(content),
+      isVerified: true,
+      resumeKey: resumeKeyFor(content.sizeBytes),
+    };
     const prepared = this.#parts.prepared?.find(path, content);
     if (prepared === undefined) return await work({ ...opened, etag, mayHaveRandomEtag: mayBeRandomEtag(etag) });
     await work({ ...opened, etag: prepared.etag, prepared });

@@ -13,6 +13,7 @@ import { adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { KMS_VARIABLE } from "../../core/base/minio-kms-key.ts";
 import { shellCommand } from "../../core/base/shell.ts";
+import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
@@ -20,6 +21,7 @@ import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { bucketsIn, bucketsOn, hasLostTimes, hasRunSince, isModifiedSince, lastRunMs } from "./directory.ts";
 import { type Drives, openDrives } from "./drives.ts";
 import { InventoryWriter, itemOf, readInventory } from "./inventory.ts";
+import { describeSetAside } from "./leftovers.ts";
 import { type Ledger, Move, type MoveParts, type Target } from "./migration.ts";
 import {
   CLUSTER_DIRECTORY,
@@ -122,13 +124,15 @@ export class MinioVolume {
         if (state === "copying" && cluster === done.cluster) this.#store(root, { ...done, minioRunMs: lastRunMs(root) });
       return;
     }
-    const { missing } = openMinioDrives(this.roots);
+    const { missing, roots: found } = openMinioDrives(this.roots);
     if (!prepare) for (const root of this.roots) requireMinioStopped(root);
     if (missing > 0 && !leaveOut) {
+      const blank = this.roots.filter((root) => !found.includes(root));
+      const where = blank.length === 0 ? "" : `: there is no valid ${SYSTEM}/format.json in ${andList(blank)}`;
       const hint = "list all drives, and check that they are mounted. If the missing ones are lost, add --leave-out";
       throw new QdfsError(
         "DATA_DIR_UNUSABLE",
-        `qdfs cannot find ${formatMany(missing, "drive")} of this MinIO. Nothing was changed`,
+        `qdfs cannot find ${formatMany(missing, "drive")} of this MinIO${where}. Nothing was changed`,
         { hint },
       );
     }
@@ -202,7 +206,7 @@ export class MinioVolume {
 
   #roomAdvice(command: string): string {
     const ways = this.#isList ? "enlarge the drives, or start qdfs on others" : "enlarge the volume, or start qdfs on another";
-    return `${ways} and run: ${command}`;
+    return [`${ways} and run: ${command}`, ...describeSetAside(this.roots)].join("\n  ");
   }
 
   /** The preparation may have listed another drive first. */
@@ -334,13 +338,21 @@ export class MinioVolume {
       else minioBytes += estimateMinioBytes(object);
     };
     using prepared = await PreparedContent.openExisting(this.#findPrepared(), { ...parts, client: target.client });
-    const move = new Move({ ...parts, root: drives.root, drives, inventory, onVoted, prepared });
+    const move = new Move({
+      ...parts,
+      root: drives.root,
+      drives,
+      inventory,
+      onVoted,
+      prepared,
+      isResumedInPlace: earlier !== undefined,
+    });
     const cluster = target.client.map.clusterId;
     let survey: Survey = await move.survey();
     remnants.sync();
     if (earlier !== undefined && earlier.fingerprint !== survey.fingerprint) {
       const message = `MinIO's data has changed since an unfinished copy began, which may have objects or users that are gone`;
-      throw new QdfsError("DATA_DIR_UNUSABLE", message, { hint: this.#renameAdvice() });
+      throw new QdfsError("DATA_DIR_UNUSABLE", message, { hint: this.#deleteAdvice() });
     }
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
@@ -389,7 +401,7 @@ export class MinioVolume {
   }
 }
 
-function estimateMinioBytes({ versions, copies }: VotedObject): number {
+export function estimateMinioBytes({ versions, copies }: VotedObject): number {
   const contents = versions.flatMap(({ content }) => content ?? []);
   return (
     copies.length * MINIO_OVERHEAD_BYTES +

@@ -1,5 +1,6 @@
 /** Writing shards directly (P57, P58), in a simulated cluster without random faults. */
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
 import { sha256, warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
@@ -66,6 +67,19 @@ test("a put writes no copies, and its bytes count as unchecked until the parity 
     expect(store.stripesAfter("", 9).map(({ stripe }) => stripe.chunkDigest)).toEqual(chunkDigests);
   cluster.crash(1);
   expect(await read()).toEqual(BYTES);
+});
+
+test("a client that saves space writes a short chunk as shards, even if a holder is slow", async () => {
+  await start();
+  const { put } = ChunkStores.prototype;
+  using _slow = spyOn(ChunkStores.prototype, "put").mockImplementation(async function (node, ...rest) {
+    if (node === 3) await sleep(cluster.runtime.timers, 3_000);
+    return await put.call(this, node, ...rest);
+  });
+  await cluster.until(client.savingSpace().put("/f", BYTES.subarray(0, 6_000)));
+  expect(stored()).toEqual({ shards: 6, copies: 0 });
+  await cluster.until(client.put("/g", BYTES));
+  expect(stored().copies).toBeGreaterThan(0);
 });
 
 test("a get hashes each byte of a coded chunk once", async () => {

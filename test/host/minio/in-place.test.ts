@@ -163,7 +163,10 @@ test("a move is done only after its last step, and then one intact record preven
 test("no move begins with a missing drive, on several hosts, or beside an existing store", async () => {
   const { roots, holdersOf } = createDrives();
   const [list, hosts] = [parseMachineList(roots), parseMachineList(["http://node{1...2}/data"])];
-  await expect(openTakeover(inspect([...roots.slice(1), newDir()]), list, {}, output)).rejects.toThrow("cannot find 1 drive");
+  const blank = newDir();
+  await expect(openTakeover(inspect([...roots.slice(1), blank]), list, {}, output)).rejects.toThrow(
+    new RegExp(`cannot find 1 drive.* in ${blank}`),
+  );
   expect(await openTakeover(inspect(roots), hosts, {}, output)).toBeUndefined();
   expect(inspect(roots)[0].failure.details.hint).toMatch(/qdfs mirror.*qdfs import/);
   expect(await openTakeover([...inspect(roots), { ...inspect([newDir()])[0], record: {} }], list, {}, output)).toBeUndefined();

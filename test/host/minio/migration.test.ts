@@ -191,7 +191,7 @@ test("an interrupted copy continues, unless MinIO's data has changed", async () 
   expect(() => new MinioVolume(minio.root, { ...FLAGS, removeMinio: true })).toThrow("needs a finished copy");
   const adding = whenCopying(() => minio.object("photos/c", { body: "c" }));
   await expect(copy(s3, minio, partsOf([], { progress: adding }))).rejects.toThrow("MinIO seems to be running");
-  await expect(copy(s3, minio)).rejects.toMatchObject({ details: { hint: expect.stringContaining("mv ") } });
+  await expect(copy(s3, minio)).rejects.toMatchObject({ details: { hint: expect.stringContaining("rm -r ") } });
   expect(await s3.client.versions("/photos/a")).toHaveLength(1);
 });
 

@@ -44,8 +44,11 @@ export class ImportCommand extends WriteCommand {
       nothing if the listing was broken or empty, or if an object could not be copied.
 
       Instead of URL and TARGET, you can name the data directory of a stopped MinIO, or all its drives, as in /data{1...4}. All
-      its buckets are then checked and copied, with everything that --preserve keeps, and so are its users. --dry-run needs no
-      cluster for that. A missing drive needs --leave-out.
+      its buckets are then checked and copied, with everything that --preserve keeps, and so are its users. A missing drive needs
+      --leave-out.
+
+      --dry-run needs no cluster for such a directory, and MinIO may be running. It first says whether \`qdfs server\` has room on
+      MinIO's own drives, and how long S3 would be down. It then verifies the content. A lack of room is only a warning.
 
       --prepare copies only the content from that directory, while MinIO still serves. It creates no bucket, object or user, and
       can be repeated. Its index is in ~/.cache/qdfs/prepared, so run the final import as the same user on the same machine.
@@ -67,6 +70,9 @@ export class ImportCommand extends WriteCommand {
 
   readonly deletes = Option.Boolean("--delete", false, { description: "delete what is in TARGET but no longer in the bucket" });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
+  readonly verifies = Option.Boolean("--verify", true, {
+    description: "in a dry run on MinIO's directory, read all content (the default); --no-verify reads only the metadata",
+  });
   readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
   readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
   readonly preserve = Option.String("--preserve", {
@@ -109,6 +115,8 @@ export class ImportCommand extends WriteCommand {
       throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");
     const bytesPerSec = prepareRateOf(this);
     if (this.prepare && (this.leftOut || !this.#isMinioDirectory())) throw nothingToPrepare();
+    if (!this.verifies && (!this.dryRun || this.leftOut || !this.#isMinioDirectory()))
+      throw new QdfsError("BAD_USAGE", "--no-verify applies only to --dry-run with a directory of MinIO");
     if (this.leftOut) return await this.fetchLeftOut(output);
     if (this.#isMinioDirectory()) return await this.fromDirectory(output, bytesPerSec);
     if (this.leaveOut || this.rootUser !== undefined)
@@ -152,8 +160,9 @@ export class ImportCommand extends WriteCommand {
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const drives = findDrives([this.url, ...rest]);
     const options = { drives, leavesOut: this.leaveOut, rootUser };
-    if (this.dryRun) return await previewDirectory(output, options);
-    if (this.prepare) return await this.withClient((client) => prepareDirectory(client, output, options, bytesPerSec));
-    return await this.withClient((client) => importDirectory(client, this.addresses(), output, options));
+    if (this.dryRun) return await previewDirectory(output, options, this.verifies);
+    if (this.prepare)
+      return await this.withClient((client) => prepareDirectory(client.savingSpace(), output, options, bytesPerSec));
+    return await this.withClient((client) => importDirectory(client.savingSpace(), this.addresses(), output, options));
   }
 }

@@ -122,7 +122,7 @@ function isEtagMd5(headers: OpenedObject["headers"]): boolean {
 async function store(
   client: Client,
   path: Path,
-  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag, prepared }: OpenedObject,
+  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag, prepared, resumeKey }: OpenedObject,
   added: Readonly<Record<string, string>>,
   origin: RemoteObject | undefined,
   options: ObjectPutOptions,
@@ -142,5 +142,5 @@ async function store(
   const modifiedAtMs = attributes.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
   if (body instanceof Uint8Array) md5?.update(body);
   const content = md5 === undefined || body instanceof Uint8Array ? body : hashInTransit(body, md5);
-  return await client.put(path, content, { ...attributes, ...options, modifiedAtMs, headers: written, prepared });
+  return await client.put(path, content, { ...attributes, ...options, modifiedAtMs, headers: written, prepared, resumeKey });
 }

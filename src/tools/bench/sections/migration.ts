@@ -29,17 +29,21 @@ const PER_DIRECTORY = 1_000;
 const POLL_MS = 20;
 const MIRROR_MS = 60 * 60_000;
 
-interface Load {
+export interface Load {
   readonly driveCount: 1 | 4;
   readonly count: number;
   readonly sizeBytes: number;
 }
 
-function listDrives({ dataDir }: Setup, { driveCount }: Load): readonly string[] {
+export function keyOf(index: number): string {
+  return `${Math.floor(index / PER_DIRECTORY)}/${index}`;
+}
+
+export function listDrives({ dataDir }: Setup, { driveCount }: Load): readonly string[] {
   return Array.from({ length: driveCount }, (_, index) => join(dataDir, `drive${index + 1}`));
 }
 
-async function startSource(setup: Setup, load: Load): Promise<string> {
+export async function startSource(setup: Setup, load: Load): Promise<string> {
   const address = await freeAddress();
   new Daemon(setup, "server", ["server", "--address", address, ...listDrives(setup, load)], WITHOUT_SCANNER);
   await openS3(address);
@@ -53,17 +57,17 @@ async function startTarget(setup: Setup, drives: readonly string[]): Promise<{ a
   return { address, daemon: new Daemon(setup, "server", args, ROOT_KEY) };
 }
 
-async function fill(source: Setup, load: Load): Promise<void> {
+export async function fill(source: Setup, load: Load): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
   const client = s3ClientOf([await startSource({ ...source, cleanup }, load)]);
   const isInParts = load.sizeBytes > PART_BYTES;
   await forEachConcurrently(Array(load.count).keys(), isInParts ? 1 : 16, async (index) => {
-    const [key, content] = [`${Math.floor(index / PER_DIRECTORY)}/${index}`, randomBytes(load.sizeBytes)];
+    const [key, content] = [keyOf(index), randomBytes(load.sizeBytes)];
     await (isInParts ? client.putInParts(key, content, PART_BYTES) : client.put(key, content));
   });
 }
 
-async function requireAllObjects(address: string, { count }: Load): Promise<void> {
+export async function requireAllObjects(address: string, { count }: Load): Promise<void> {
   const client = s3ClientOf([address]);
   await eventually(() => client.remove(FIRST_KEY));
   let page = await client.listPage({});
