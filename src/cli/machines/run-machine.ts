@@ -31,10 +31,12 @@ import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
+import { nothingToPrepare } from "../flags/prepare-flags.ts";
 import type { Output } from "../output/output.ts";
 import { stopSignal } from "../process/signals.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
 import { type Encryption, encryptionOfDisks, type MinioKms, warnAboutEncryption } from "../serve/minio-encryption.ts";
+import type { MinioTakeover } from "../serve/minio-takeover.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
@@ -141,11 +143,16 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     hasStorageFlag,
     mayChangeRootKey,
   });
-  await front.standBy();
-  command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
+  const standBy = async (): Promise<void> => {
+    if (flags.prepare) return; // The port is still MinIO's.
+    await front.standBy();
+    command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
+  };
+  await standBy();
   const minioFlags = { ...flags, kmsKey: command.kms?.key };
   // The record of a move makes MinIO's drives usable. Disks that are mounted late may have such a record, too.
   const begun = await openTakeover(await disks.inspect(), list, minioFlags, output);
+  requireSomethingToPrepare(flags, begun);
   await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
   const takeover = begun ?? (await openTakeover(disks.directories, list, minioFlags, output));
   const move =
@@ -190,8 +197,10 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const stopped = stopSignal(() => machine.kill());
   const stopping = new AbortController();
   const started = () => ({ address: machine.record?.token ?? "", front: wanted, runtime, signal: stopping.signal });
+  const prepared = Promise.withResolvers<void>();
   const serve = async (): Promise<void> => {
     await machine.opened;
+    if (flags.prepare) return prepared.resolve(await takeover?.prepare(started(), move?.hooksFor(started(), declareStorage)));
     if (move !== undefined) {
       await front.prepareForCopy(() => machine.record?.token ?? "");
       await takeover?.copy(started(), move.hooksFor(started(), declareStorage));
@@ -210,14 +219,22 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await removeMinioFiles(disks, started(), minioFlags, output);
   };
   try {
-    await Promise.race([Promise.all([machine.run(), serve()]), stopped]);
+    await Promise.race([Promise.all([machine.run(), serve()]), prepared.promise, stopped]);
   } finally {
     stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping"));
     await Promise.all([front.drain(), backup?.stop()]);
     await mirror?.stop();
     await machine.stop();
   }
-  return Exit.DONE;
+  return exitOf(takeover);
+}
+
+function requireSomethingToPrepare({ prepare }: VolumeFlags, takeover: MinioTakeover | undefined): void {
+  if (prepare && takeover === undefined) throw nothingToPrepare();
+}
+
+function exitOf(takeover: MinioTakeover | undefined): Exit {
+  return takeover?.servesNothing ? takeover.endPreparation() : Exit.DONE;
 }
 
 /** The highest parity that a move from these directories can need. Undefined unless they are drives of MinIO. */

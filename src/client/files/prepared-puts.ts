@@ -1,12 +1,9 @@
 /** Stores content as unfinished puts, which no listing shows. A later put makes it a version without sending it again. */
-import { QdfsError } from "../../core/base/errors.ts";
-import type { ChunkId } from "../../core/base/ids.ts";
 import { checkedName, fileOf } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
-import { isStaleMapError } from "../../core/cluster/map/stale.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
-import { confirmsOf } from "../../core/register/holdings.ts";
 import { chunkId, chunksOf, sizedExtents, type VersionExtents } from "../../core/wire/extents.ts";
+import { findMissingChunks } from "../chunks/missing-chunks.ts";
 import { chunkSizeFor, upload } from "../chunks/upload.ts";
 import type { PreparedPut } from "../objects.ts";
 import type { Content } from "../types.ts";
@@ -16,9 +13,6 @@ import { beginUpload, closeUpload, openUpload, type UnfinishedUpload } from "./u
 
 /** A put that has been opened. It has no extents until all of its content is stored. */
 export interface OpenedPut extends VersionExtents, Pick<UnfinishedUpload, "register" | "upload"> {}
-
-/** A busy DataNode may need several attempts to answer. */
-const CONFIRM_TRIES_MAX = 4;
 
 export class PreparedPuts {
   readonly #ports: PutPorts;
@@ -67,27 +61,9 @@ export class PreparedPuts {
     return beginUpload(this.#ports, put, "");
   }
 
-  /** The number of the put's chunks that no DataNode holds for it. @throws QdfsError if a silent DataNode may hold one */
+  /** The number of the put's chunks that are gone. @throws QdfsError as `findMissingChunks` */
   async countMissing(put: OpenedPut): Promise<number> {
-    const { holder, peers } = this.#ports;
-    const missing = new Set<ChunkId>(Array.from(chunksOf(put), ({ chunk }) => chunk));
-    for (let tries = 1; ; tries++) {
-      const asking = confirmsOf(holder.map, put.register, put).map(({ node, confirm }) => async () => {
-        if (!confirm.indexes.some((index) => missing.has(chunkId(confirm.upload, index)))) return;
-        const { confirmed } = await peers.call(node, { number: 0 }, { confirm }, QUORUM_TIMEOUT_MS);
-        const lacking = new Set(confirmed?.missing ?? confirm.indexes);
-        for (const index of confirm.indexes) if (!lacking.has(index)) missing.delete(chunkId(confirm.upload, index));
-      });
-      let failure: QdfsError | undefined;
-      for (const ask of asking)
-        await ask().catch((error: unknown) => {
-          if (!(error instanceof QdfsError)) throw error;
-          failure = error;
-        });
-      if (failure === undefined || missing.size === 0) return missing.size;
-      if (tries === CONFIRM_TRIES_MAX) throw failure;
-      if (isStaleMapError(failure)) await holder.refresh();
-    }
+    return (await findMissingChunks(this.#ports, put.register, put)).size;
   }
 
   /** Ends the put, and asks the DataNodes to free its chunks. Those that a version or another put has stay (P22). */

@@ -570,6 +570,8 @@ export interface Confirm {
   readonly from?: Path;
   /** also say which of the chunks have a stripe here; at most SHARDS_ASKED_MAX chunks */
   readonly stripes?: boolean;
+  /** With `stripes`: a copy is also missing if its file is, or has a wrong size. Servers before 0.9.0 ignore this. */
+  readonly files?: boolean;
 }
 
 /**

@@ -354,8 +354,14 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return indexes.filter((index, at) => {
       const row = { chunk: chunkId(upload, index), owner: path };
       maps.checkPartition(chunkPartitionOf(maps.map, row.chunk), configurations[at] ?? 0);
+      if (confirm.stripes && confirm.files && this.#lacksFile(row)) return true;
       return this.isDoomed(row) || this.rowOf(row) === undefined;
     });
+  }
+
+  #lacksFile(owned: OwnedChunk): boolean {
+    const row = this.rowOf(owned);
+    return row !== undefined && this.hasCopy(row.chunk) && this.#parts.files.blob(row.chunk)?.size !== row.sizeBytes;
   }
 
   /** Makes the file an owner of the chunks that `from` owns here. Returns the indexes of the chunks that the file still lacks. */

@@ -127,8 +127,7 @@ test("content that the cluster has lost is verified and copied again", async () 
   const [file] = chunkFiles().filter((one) => !earlier.has(one));
   for (const key of ["purged/good", "purged/rotten"]) minio.object(`lost/${key}`, { body: A });
   await prepare();
-  await s3.client.purge("/lost/file", { uploads: true });
-  expect(existsSync(file)).toBe(false);
+  rmSync(file);
   await s3.client.purge("/lost/purged", { uploads: true });
   minio.damage(`lost/purged/rotten/${PART}`);
   expect(await move({ leavesOut: true })).toMatchObject({ leftOut: 1 });

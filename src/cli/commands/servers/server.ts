@@ -10,6 +10,7 @@ import { noteAddress } from "../../../host/supervisor/address-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
 import { compatibilityFlag, PORT_MAX } from "../../flags/options.ts";
+import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
 import type { Output } from "../../output/output.ts";
 import { findCertificates } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
@@ -56,11 +57,12 @@ export class MinioServerCommand extends UpCommand {
       If the directories are the drives of a MinIO on one host, the first start checks its data and copies it into DIR/.qdfs:
       objects, versions, bucket settings, policies and users. Without --storage and --quorum, the copy matches MinIO's parity. S3
       answers 503 until that is done, and an interrupted copy continues. MinIO's files are not changed, so you can go back to it.
-      See docs/start/moving.md.
+      To shorten that downtime, first run the same command with --prepare while MinIO still serves. See docs/start/moving.md.
     `,
     examples: [
       ["As in a compose file", "$0 server /data --console-address :9001"],
       ["For this machine only", "$0 server ./data --address 127.0.0.1:9000"],
+      ["Copy the content of a MinIO that still serves", "$0 server /data --prepare --prepare-rate 50MiB"],
       ["Three machines with two disks each", "$0 server http://node{1...3}/data{1...2} --cluster-secret-file cluster-secret"],
       ["Six disks of one machine, with an erasure code", "$0 server /disk{1...6} --storage 4+2"],
     ],
@@ -98,6 +100,8 @@ export class MinioServerCommand extends UpCommand {
   readonly compat = compatibilityFlag("--compat");
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = compatibilityFlag("--anonymous");
+  readonly prepare = prepareOption();
+  readonly prepareRate = prepareRateOption();
   readonly leaveOut = Option.Boolean("--leave-out", false, {
     description: "copy MinIO's data although some of it cannot be copied; affected users are disabled",
   });
@@ -126,6 +130,7 @@ export class MinioServerCommand extends UpCommand {
 
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   override async run(output: Output): Promise<Exit> {
+    prepareRateOf(this); // A bad value is refused before anything is written.
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
     const minio = minioSettingsOf(process.env);
@@ -198,12 +203,14 @@ export class MinioServerCommand extends UpCommand {
     const unserved = filled.map((name) => describeUnserved(`${data}/${name}`));
     const port = isPortChosen ? await this.findPort(output, flags) : this.port;
     if (isPortChosen || Number(port) === DEFAULTS.supernode.port) this.notePort(output, flags.s3Port, port);
-    return await this.up(output, { ...flags, port, isPortChosen }, [...notices, ...unserved]);
+    const exit = await this.up(output, { ...flags, port, isPortChosen }, [...notices, ...unserved]);
+    return hooks?.servesNothing ? hooks.endPreparation() : exit;
   }
 
   /** Chooses the value of --port, and reports it unless it is the default. */
   private async findPort(output: Output, flags: { data: string | undefined; host: string; s3Port: string }): Promise<string> {
-    const port = await choosePort(flags.data, { host: flags.host, port: parseCount(flags.s3Port, "--s3-port", 0, PORT_MAX) });
+    const s3 = { host: flags.host, port: parseCount(flags.s3Port, "--s3-port", 0, PORT_MAX), isMinios: this.prepare };
+    const port = await choosePort(flags.data, s3);
     if (port !== DEFAULTS.supernode.port) {
       const why = `port ${DEFAULTS.supernode.port} was not available at the first start of this store`;
       output.notice(`${why}. Give commands --supernode 127.0.0.1:${port}, and the server --port ${port} if you add directories`);
@@ -248,6 +255,7 @@ export class MinioServerCommand extends UpCommand {
   ): Promise<MinioTakeover | undefined> {
     if (data !== undefined && !this.temp && isMinioVolume(data))
       return await (await import("../../serve/minio-takeover.ts")).MinioTakeover.open(data, { ...this, kmsKey }, output);
+    if (this.prepare) throw nothingToPrepare();
     if (this.removeMinio) throw new QdfsError("BAD_USAGE", "--remove-minio needs a directory whose data was copied from MinIO");
     return undefined;
   }

@@ -1029,7 +1029,7 @@ function writeSettle(w: DirectWriter, m: Message): void {
   if (m.anew != null) w.uint32(24).bool(m.anew);
 }
 function readConfirm(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", upload: "", indexes: [], configurations: [], from: "", stripes: false };
+  const m: Message = { path: "", upload: "", indexes: [], configurations: [], from: "", stripes: false, files: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1039,6 +1039,7 @@ function readConfirm(r: StrictReader, outer: number): Message {
       case 34: case 32: r.uint32s(tag, m.configurations); break;
       case 42: m.from = r.string(); break;
       case 48: m.stripes = r.bool(); break;
+      case 56: m.files = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1052,6 +1053,7 @@ function writeConfirm(w: DirectWriter, m: Message): void {
   if (m.configurations?.length > 0) { w.uint32(34).fork(); for (const value of m.configurations) w.uint32(value); w.ldelim(); }
   if (m.from != null) w.uint32(42).string(m.from);
   if (m.stripes != null) w.uint32(48).bool(m.stripes);
+  if (m.files != null) w.uint32(56).bool(m.files);
 }
 function readShare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", from: "", extents: [], sizeBytes: 0 };
