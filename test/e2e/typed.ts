@@ -17,7 +17,7 @@ const ROOT = resolve(import.meta.dir, "../..");
 const FIRST_PORT = 7000;
 /** What the test replaces by 127.0.0.1. */
 const HOST = /\b10\.0\.0\.(\d+)\b/g;
-const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|server|supernode|datanode|s3)\b/;
+const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|server|supernode|datanode|s3)\b(?!.* --prepare\b)/;
 
 type Line = ReadyLine & Partial<S3Access>;
 

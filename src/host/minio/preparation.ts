@@ -5,7 +5,7 @@ import type { PreparedPut } from "../../client/objects.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
-import { DAY_MS } from "../../core/base/units.ts";
+import { DAY_MS, formatMany, formatSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
 import { describeDowntime } from "./downtime.ts";
 import { Headroom } from "./headroom.ts";
@@ -25,6 +25,8 @@ import type { StoredContent } from "./xl-meta.ts";
 /** Few large objects are read at a time, because MinIO needs the same disks. The weight is in bytes. */
 const OBJECTS_IN_FLIGHT = { count: 32, weight: 32 * MIB };
 const OBJECT_WEIGHT_MAX = 8 * MIB;
+/** DataNodes keep the names of unfinished puts in memory. Beyond this many versions, only large ones are prepared. */
+export const MANY_VERSIONS = { count: 500_000, sizeBytesMin: 8 * MIB };
 /** The free space is measured whenever this much has been read. */
 const MEASURE_AFTER_BYTES = MIB;
 /** A wait for the rate limit notices a signal after this time. */
@@ -90,16 +92,20 @@ class ContentPass {
   /** The monotonic time from which the bytes that were read so far are within the rate. */
   #paidMs = 0;
   #renewedMs: number;
+  /** The number of versions that are prepared, or are being stored. */
+  #count: number;
+  #skippedCount = 0;
   #encryption: Promise<unknown> | undefined;
 
   constructor(parts: PreparationParts, headroom: Headroom) {
     this.#parts = parts;
     this.#headroom = headroom;
+    this.#count = parts.prepared.amountIn().versions;
     this.#renewedMs = parts.runtime.clock.monotonicMs();
   }
 
   async run({ buckets }: Survey): Promise<Amount> {
-    const { inventory, pace, prepared } = this.#parts;
+    const { inventory, pace, prepared, output } = this.#parts;
     for (const { range } of buckets)
       await inParallel(
         readInventory(inventory, range),
@@ -111,6 +117,10 @@ class ContentPass {
         },
       );
     await prepared.renewAll();
+    if (this.#skippedCount > 0) {
+      const skipped = `${formatMany(this.#skippedCount, "version")} under ${formatSize(MANY_VERSIONS.sizeBytesMin)}`;
+      output.notice(`the limit of ${formatMany(MANY_VERSIONS.count, "prepared version")} leaves ${skipped} to the move`);
+    }
     return this.#copied;
   }
 
@@ -131,9 +141,19 @@ class ContentPass {
     let previous: PreparedPut | undefined;
     for (const { content } of object.versions) {
       if (content === undefined || content.inline !== undefined) continue;
-      if (!prepared.canPrepare(content)) progress.spare({ versions: 1, sizeBytes: content.sizeBytes });
-      else previous = prepared.find(path, content) ?? (await this.#store(path, object, content, previous));
+      const found = prepared.find(path, content);
+      if (found !== undefined) previous = found;
+      else if (prepared.canPrepare(content) && this.#takePlace(content))
+        previous = await this.#store(path, object, content, previous);
+      else progress.spare({ versions: 1, sizeBytes: content.sizeBytes });
     }
+  }
+
+  #takePlace({ sizeBytes }: StoredContent): boolean {
+    const isAllowed = this.#count < MANY_VERSIONS.count || sizeBytes >= MANY_VERSIONS.sizeBytesMin;
+    if (isAllowed) this.#count += 1;
+    else this.#skippedCount += 1;
+    return isAllowed;
   }
 
   /** Undefined if the object can no longer be read, although the survey could. */

@@ -302,7 +302,7 @@ export class MinioVolume {
       inventory: join(clusterDir, INVENTORY),
       client,
       prepared,
-      roomHint: `${this.#roomAdvice(shellCommand`qdfs import --prepare ${drives.roots}`)}\n${undo}`,
+      roomHint: `${this.#roomAdvice(shellCommand`qdfs import --prepare ${drives.roots}`)}\n  ${undo}`,
       onVoted: (_, object) => {
         if (!isGone(object)) minioBytes += estimateMinioBytes(object);
       },

@@ -54,6 +54,7 @@ test.if(LONG)("docs/start/moving.md brings the objects of another service", asyn
   expect(await guide.run("qdfs cat /archive/b.txt")).toBe("from a directory\n");
   const here = { "server /data": "server /data --port 0 --address 127.0.0.1:0", "/data": minio.root };
   await guide.type("dry-run", { "/data": minio.root });
+  expect(await guide.type("prepare", here)).toContain("prepared");
   await guide.type("volume", here);
   await guide.type("remove", here);
   await until(() => !existsSync(join(minio.root, "archive")), "MinIO's files are deleted");

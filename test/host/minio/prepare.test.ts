@@ -12,6 +12,7 @@ import { FREE_BYTES_MIN, MIB, UPLOAD_KEPT_MS } from "../../../src/core/limits.ts
 import { Headroom } from "../../../src/host/minio/headroom.ts";
 import { readMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
+import { MANY_VERSIONS } from "../../../src/host/minio/preparation.ts";
 import { PreparedContent } from "../../../src/host/minio/prepared-content.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";
@@ -185,6 +186,19 @@ test("an interrupted put is not taken for prepared content", async () => {
   beforeStoring(() => spyOn(pace, "next").mockRejectedValue(new QdfsError("INTERRUPTED", "stopped")));
   await expect(prepare({ pace })).rejects.toThrow("stopped");
   expect(await prepare()).toMatchObject({ ready: { versions: 1 }, copied: { versions: 1 } });
+});
+
+test("beyond the limit of versions, only large ones are prepared", async () => {
+  const { minio, said, prepare } = setUp();
+  for (const [key, body] of Object.entries({ a: A, b: B, c: Buffer.concat([A, B]) })) minio.object(`many/${key}`, { body });
+  const usual = { ...MANY_VERSIONS };
+  Object.assign(MANY_VERSIONS, { count: 1, sizeBytesMin: 2 * SIZE });
+  using _ = { [Symbol.dispose]: () => Object.assign(MANY_VERSIONS, usual) };
+  await prepare();
+  expect(await prepare()).toMatchObject({ copied: { versions: 0 } });
+  minio.object("many/d", { body: Buffer.concat([B, C]) });
+  expect(await prepare()).toMatchObject({ copied: { versions: 1, sizeBytes: 2 * SIZE } });
+  expect(said.at(-1)).toStartWith("the limit of 1 prepared version leaves");
 });
 
 test("the rate limit covers all objects together", async () => {

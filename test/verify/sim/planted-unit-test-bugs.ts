@@ -19,6 +19,7 @@ import { MIGRATION_GUARD_BUGS } from "./planted-migration-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
+import { PREPARE_UNIT_TEST_BUGS } from "./planted-prepare-bugs.ts";
 import { PROVISIONING_BUGS } from "./planted-provisioning-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
@@ -629,6 +630,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...CHUNK_BUGS,
   ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
+  ...PREPARE_UNIT_TEST_BUGS,
   ...TAKEOVER_BUGS,
   ...UPKEEP_BUGS,
   ...SYNC_UNIT_TEST_BUGS,
