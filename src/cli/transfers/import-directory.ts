@@ -86,6 +86,7 @@ export async function previewDirectory(output: Output, options: DirectoryImport,
     const beganMs = performance.now();
     let survey = await move.survey();
     const inPlace = await forecastInPlace(output, parts, { survey, minioBytes, scanMs: performance.now() - beganMs });
+    if (move.obstacles > 0) output.text(`this forecast leaves out ${formatMany(move.obstacles, "item")} that cannot be copied`);
     if (verifies) survey = await move.verify(survey);
     else output.notice("the content of large objects was not verified, so the move may still find damage");
     if (changed > 0) output.notice(`skipped the check of ${formatMany(changed, "object")} that changed during the dry run`);

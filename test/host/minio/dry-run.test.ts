@@ -73,6 +73,19 @@ test("if the copy does not fit, a dry run exits with 0, and names a second disk 
     expect(stderr).toContain(`${path}/.qdfs.old`);
   }));
 
+test.if(LONG)("the printed imports copy a full volume onto a second disk", () =>
+  onSmallDisk(90 * MIB, async ({ path }) => {
+    const body = randomBytes(200_000);
+    new MinioWriter(path).object("photos/a", { body });
+    const [disk, HOME] = [newDir(), newDir()];
+    await using server = await launch(disk, [], builtBinary(), { HOME });
+    const { supernode } = await server.ready;
+    for (const command of (await dryRun(path, "--root-user", server.accessKey)).stderr.match(/qdfs import .*/g))
+      await Bun.$`/bin/sh -c ${command.replace("qdfs", builtBinary())}`.env({ HOME, QDFS_SUPERNODE: supernode }).quiet();
+    expect((await send(server, "GET", "photos/a")).bytes).toEqual(body);
+  }),
+);
+
 test("preparing shortens the estimate only for content in separate files, and a slow scan lengthens it", () => {
   const [small, large] = [
     { versions: 1e6, sizeBytes: 1e9 },

@@ -15,6 +15,7 @@ import { mounts } from "./mounts.ts";
 import { provisioning } from "./provisioning.ts";
 import { rebuild, recopy } from "./rebuild.ts";
 import { library, stores } from "./stores.ts";
+import { switchOver } from "./switch.ts";
 import { threads } from "./threads.ts";
 
 export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
@@ -38,6 +39,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     mounts,
     failover,
     migration,
+    switch: switchOver,
     capacity,
     threads,
   }),
