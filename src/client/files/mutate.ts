@@ -44,6 +44,8 @@ const LAST_ATTEMPT_MS = 2 * QUORUM_TIMEOUT_MS;
 
 export interface Mutation {
   readonly path: Path;
+  /** The caller can store the content again, so a chunk that all its stores lack is not waited for. */
+  readonly canResend?: boolean | undefined;
   readonly change: Pick<
     Mutate,
     | "put"
@@ -353,9 +355,14 @@ class Mutating {
       return await this.#send();
     }
     if (this.#refusal !== undefined && this.#attempts.nothingDone) throw this.#refusal;
+    if (this.#needsResending(error)) throw error;
     if (isInformative(code)) this.#failure = error;
     if (ERRORS[code].retry === "never" && code !== "WRONG_CLUSTER") throw this.#ended(code, error.message);
     return await this.#next(code, node);
+  }
+
+  #needsResending({ details }: QdfsError): boolean {
+    return this.#mutation.canResend === true && details.isLost === true && this.#attempts.nothingDone;
   }
 
   #noteCause(node: NodeNumber, error: QdfsError): void {

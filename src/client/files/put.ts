@@ -10,7 +10,7 @@ import { type UploadedContent, type UploadPorts, upload } from "../chunks/upload
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { featureOfName, type LevelPorts, requireFeature } from "./format.ts";
-import { type MutatePorts, mutate } from "./mutate.ts";
+import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { checkPrecondition, preconditionOf } from "./preconditions.ts";
 import { type ReadPorts, readStrong, requireArrived } from "./read.ts";
@@ -28,7 +28,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
   if (prepared !== undefined)
     try {
       const { register, sizeBytes, checksum, extents } = prepared;
-      const proposing = { startedMs, register, onDone: () => closeUpload(ports, prepared) };
+      const proposing = { startedMs, register, canResend: true, onDone: () => closeUpload(ports, prepared) };
       return (await propose(ports, path, { sizeBytes, checksum, extents, inline: NO_BYTES }, options, proposing)).result;
     } catch (error) {
       if (codeOf(error) !== "CHUNKS_MISSING") throw error;
@@ -81,7 +81,7 @@ export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOp
   if (options.owner || options.fileId) await requireFeature(ports, "fileSystem", "files can have owners and ids");
 }
 
-interface Proposing {
+interface Proposing extends Pick<Mutation, "canResend"> {
   /** When the put began, by the monotonic clock. */
   readonly startedMs: number;
   /** The unfinished upload that owns some of the chunks. */
@@ -104,7 +104,7 @@ export async function propose(
   path: Path,
   uploaded: UploadedContent,
   options: ObjectPutOptions,
-  { startedMs, register, onDone }: Proposing,
+  { startedMs, register, canResend, onDone }: Proposing,
 ): Promise<ProposedVersion> {
   const { clock } = ports.runtime;
   const attributes = { ...options, headers: checkedHeaders(options.headers?.()) };
@@ -124,6 +124,7 @@ export async function propose(
       ...(options.leftOut && { leftOut: options.leftOut }),
     },
     precondition: preconditionOf(options),
+    canResend,
     ack: options.ack ?? 0,
     budgetMs: options.timeoutMs === undefined ? ports.holder.budgetMs : Math.max(1, options.timeoutMs - spentMs),
     signal: options.signal,
