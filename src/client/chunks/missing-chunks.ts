@@ -6,9 +6,13 @@ import { confirmsOf } from "../../core/register/holdings.ts";
 import { chunkId, chunksOf, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Confirm, Stripe } from "../../core/wire/messages.ts";
 import { NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
-import type { ReadPorts } from "../files/read.ts";
+import type { MapHolder } from "../cluster/map-holder.ts";
+import type { Peers } from "../cluster/peers.ts";
 
-type Ports = Pick<ReadPorts, "holder" | "peers">;
+interface Ports {
+  readonly holder: MapHolder;
+  readonly peers: Peers;
+}
 
 /** A DataNode may be busy, or have a newer map. */
 const TRIES_MAX = 3;

@@ -281,7 +281,7 @@ export function nameOf(path: string): string {
   return `${path.slice(0, path.indexOf("/"))}/${keyAt(path)}`;
 }
 
-/** The name of each part's file has the ID of its data directory, which is new for every upload. Old formats have only the ETag. */
+/** A part's file name has the ID of its data directory, which is new for every upload. Old formats have only the ETag. */
 function placeOf(path: string, content: StoredContent): Place {
   const parts = content.parts.map(({ file, sizeBytes }) => [file, sizeBytes]);
   const identity = JSON.stringify([parts, etagOf(content), content.sizeBytes]);

@@ -1,6 +1,6 @@
 /**
  * qdfs prepares beside a real MinIO that takes seeded writes, deletions, locks and changes of users. The preparation and the move
- * are killed on the way. In the end, qdfs must have exactly what MinIO has acknowledged. QDFS_SEED chooses the requests and kills.
+ * are killed on the way. Then qdfs must have exactly what MinIO has acknowledged. QDFS_SEED chooses the requests and kills.
  */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
