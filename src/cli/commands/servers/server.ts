@@ -10,7 +10,13 @@ import { noteAddress } from "../../../host/supervisor/address-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
 import { compatibilityFlag, PORT_MAX } from "../../flags/options.ts";
-import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
+import {
+  nothingToPrepare,
+  prepareOption,
+  prepareRateOf,
+  prepareRateOption,
+  withoutOwnerChange,
+} from "../../flags/prepare-flags.ts";
 import type { Output } from "../../output/output.ts";
 import { findCertificates } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
@@ -128,8 +134,14 @@ export class MinioServerCommand extends UpCommand {
   override readonly nodes = clusterOptions.nodes(DEFAULTS.server);
   override readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.server);
 
-  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   override async run(output: Output): Promise<Exit> {
+    return await this.runServer(output).catch((error: unknown) => {
+      throw this.prepare ? withoutOwnerChange(error) : error;
+    });
+  }
+
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
+  private async runServer(output: Output): Promise<Exit> {
     prepareRateOf(this); // A bad value is refused before anything is written.
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
