@@ -1,7 +1,6 @@
 /** The dry run's forecast for `qdfs server` on MinIO's own drives: whether the copy fits, and how long S3 is down. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { measureDrive } from "../../adapters/storage/files/drive-space.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
@@ -72,6 +71,7 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
 }
 
 async function measureDrives(output: Output, { drives, pace }: SurveyParts): Promise<readonly MeasuredDrive[]> {
+  const { measureDrive } = await import("../../adapters/storage/files/drive-space.ts");
   const states = drives.roots.map(stateOf);
   const isDone = states.includes("done");
   if (isDone) output.notice("qdfs has copied this MinIO already, so a start copies nothing. The figures are for another copy");
