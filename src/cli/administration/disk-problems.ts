@@ -8,6 +8,7 @@ import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { lastAddressOf } from "../../core/cluster/membership/replacement.ts";
 import { askForOnlyDisk, findLocalMachine } from "../../host/supervisor/local-machine.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
 
 /** Undefined unless the command runs on a machine of this cluster, and may read the machine key there. */
 export async function askForDiskProblems({
@@ -19,16 +20,26 @@ export async function askForDiskProblems({
 }: ObservedMap): Promise<readonly DiskProblem[] | undefined> {
   const [superNode] = supernodes;
   if (superNode === undefined) return undefined;
-  const { host: superHost, port } = parseAddress(superNode);
+  // The map names the leader first, which may be a further SuperNode. Their ports are above the machine's --port.
+  const port = Math.min(...supernodes.map((address) => parseAddress(address).port));
   if (port + MACHINE_PORT_OFFSET > 65_535) return undefined;
-  if (launch?.supervisedNodes && isLoopback(superHost)) return [(await askForOnlyDisk(port)) ?? []].flat();
+  if (launch?.supervisedNodes && isLoopback(hostOf(superNode))) return [(await askForOnlyDisk(port)) ?? []].flat();
   if (!accounts?.some(({ name }) => name.startsWith("machine-"))) return undefined;
-  const record = await findLocalMachine(port).catch(ignoreFailure);
+  const record = await findMachineOf(port, new Set(supernodes.map(hostOf)).size === 1).catch(ignoreFailure);
   if (record?.clusterId !== clusterId) return undefined;
   const { askMachine } = await import("../../host/supervisor/machines/machine-port.ts");
+  const { machinePortOf } = await import("../machines/local-repair.ts");
+  const machinePort = parseAddress(machinePortOf(record)).port;
   const hosts = new Set(nodes.map(lastAddressOf).flatMap((address) => (address === NO_ADDRESS ? [] : [hostOf(address)])));
-  const answers = await Promise.all(
-    [...hosts].map((host) => askMachine(formatAddress(host, port + MACHINE_PORT_OFFSET), record.machineKey)),
-  );
+  const answers = await Promise.all([...hosts].map((host) => askMachine(formatAddress(host, machinePort), record.machineKey)));
   return answers.flatMap((answer) => (typeof answer === "object" ? (answer.diskProblems ?? []) : []));
+}
+
+/** After a recovery, a single machine may have only further SuperNodes. @throws QdfsError as findLocalMachine */
+async function findMachineOf(superNodePort: number, mayBeFurther: boolean): Promise<MachineRecord | undefined> {
+  let record = await findLocalMachine(superNodePort);
+  if (record !== undefined || !mayBeFurther) return record;
+  const { FURTHER_OFFSETS } = await import("../../host/supervisor/machines/directories.ts");
+  for (const offset of FURTHER_OFFSETS) record ??= await findLocalMachine(superNodePort - offset);
+  return record;
 }

@@ -4,13 +4,14 @@
  */
 
 import { type Client, connect } from "../../client/connect.ts";
-import { NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
-import { codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { deadline, NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { salvageAdvice } from "../../core/cluster/map/salvage.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type ServedConsole, serveSharedPage } from "../../frontends/console/serve.ts";
 import { type AccessKey, isSameKey } from "../../frontends/iam/keys/open-keys.ts";
 import type { S3Server } from "../../frontends/s3/serve.ts";
+import type { Administrator } from "../../host/provisioning/administrator.ts";
 import { type MachineStart, provisionMachine } from "../../host/provisioning/machine.ts";
 import { readRootKey } from "../../host/provisioning/root-key.ts";
 import { ensureGatewayAccount, parseToken } from "../../host/supervisor/machines/machine-accounts.ts";
@@ -29,6 +30,8 @@ import { applyProvisionFile } from "../serve/up-provision.ts";
 const RETRY_MS = 500;
 /** How often the web console checks whether the first machine has changed the root key. */
 const ROOT_KEY_MS = 5_000;
+/** How long S3 waits for a changed root key to be stored, so that the old one does not work during an ordinary election. */
+const NEW_KEY_MS = 10_000;
 
 export interface MachineFrontOptions extends Pick<MachineStart, "hasStorageFlag" | "mayChangeRootKey"> {
   readonly wanted: WantedFront;
@@ -52,6 +55,10 @@ export class MachineFront {
   /** A client with the gateway's token, which may read the root key. */
   #keyReader: Client | undefined;
   #rootKey: AccessKey | undefined;
+  /** Set by the first failed attempt to store a changed root key. */
+  #isNewKeyLate: (() => boolean) | undefined;
+  /** Whether S3 serves with the stored root key, because the changed one could not be stored yet. */
+  #isNewKeyPending = false;
   #page: ServedConsole | undefined;
   /** The secret part of the machine's token with which the gateway has started. */
   #seed: Uint8Array = new Uint8Array();
@@ -115,7 +122,8 @@ export class MachineFront {
 
   async #startGateway(token: string): Promise<S3Server> {
     const { wanted, list, own, runtime, output } = this.#options;
-    const gatewayToken = await this.#prepare(token, "all");
+    const { gatewayToken, rootKey } = await this.#prepare(token, "all");
+    this.#rootKey = rootKey;
     this.#seed = parseToken(token).seed;
     const { buckets: _, key: __, group: ___, startLog: ____, ...settings } = wanted.s3;
     const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
@@ -132,8 +140,8 @@ export class MachineFront {
     }
   }
 
-  /** Provisions the cluster, and returns the gateway's token. */
-  async #prepare(token: string, scope: "all" | "root key"): Promise<string> {
+  /** Provisions the cluster, and returns the gateway's token and the root key in force. */
+  async #prepare(token: string, scope: "all" | "root key"): Promise<{ gatewayToken: string; rootKey: AccessKey | undefined }> {
     const { wanted, list, own, runtime, output, hasStorageFlag, mayChangeRootKey } = this.#options;
     const { key: given, buckets = [] } = wanted.s3;
     const admin = await connect({ addresses: [token], runtime, cacheDir: null });
@@ -143,22 +151,57 @@ export class MachineFront {
       this.#keyReader = await connect({ addresses: [gatewayToken], runtime, cacheDir: null });
       const storedKey = await readRootKey(this.#keyReader);
       const machine = { name: own.name, isFirst: own === list[0], hasStorageFlag, mayChangeRootKey, log: output };
-      const root = await provisionMachine(administratorOf(admin, [token], runtime), {
-        ...machine,
-        buckets: scope === "all" ? buckets : undefined,
-        rootKey: given,
-        storedKey,
-      });
+      const start = { ...machine, buckets: scope === "all" ? buckets : undefined, rootKey: given, storedKey };
+      const root = await this.#provision(administratorOf(admin, [token], runtime), start, scope === "all");
       if (scope === "all")
         await applyProvisionFile(wanted.provision, { client: admin, runtime, address: token, server: own.name, output });
-      if (given !== undefined && (root === undefined || !isSameKey(root, given))) {
+      if (given !== undefined && !this.#isNewKeyPending && (root === undefined || !isSameKey(root, given))) {
         const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${own === list[0] ? "another first machine" : list[0].name}`;
         output.warning(why, { rootKeyIgnored: given.accessKey });
       }
-      this.#rootKey = root;
-      return gatewayToken;
+      return { gatewayToken, rootKey: root };
     } finally {
       await admin.close();
+    }
+  }
+
+  /** Like `provisionMachine`. With `mayDefer`, a cluster that cannot change keeps its root key, so that it still serves reads. */
+  async #provision(admin: Administrator, start: MachineStart, mayDefer: boolean): Promise<AccessKey | undefined> {
+    const { runtime, output } = this.#options;
+    const { isFirst, rootKey, storedKey } = start;
+    try {
+      const root = await provisionMachine(admin, start);
+      this.#isNewKeyPending = false;
+      return root;
+    } catch (error) {
+      if (!mayDefer || !isTemporary(error) || !isFirst || !rootKey || !storedKey || isSameKey(rootKey, storedKey)) throw error;
+      this.#isNewKeyLate ??= deadline(runtime.clock, NEW_KEY_MS);
+      if (!this.#isNewKeyLate()) throw error;
+      await provisionMachine(admin, { ...start, mayChangeRootKey: async () => false });
+      this.#isNewKeyPending = true;
+      output.warning(
+        `the new root key is not in force yet, because it cannot be stored: ${messageOf(error)}. The previous root key still works, and is replaced as soon as that is possible. \`qdfs doctor\` says what is missing`,
+        { rootKeyPending: rootKey.accessKey },
+      );
+      return storedKey;
+    }
+  }
+
+  async #storePendingKey(token: string): Promise<void> {
+    const { wanted, output } = this.#options;
+    const { key } = wanted.s3;
+    try {
+      const { rootKey } = await this.#prepare(token, "root key");
+      if (key && rootKey && isSameKey(key, rootKey)) output.notice("the new root key is now in force");
+    } catch (error) {
+      if (this.#isStopped || isTemporary(error) || codeOf(error) === "ACCESS_DENIED") return;
+      if (!isOperatingFailure(error)) throw error;
+      this.#isNewKeyPending = false;
+      output.warning(`the new root key was refused, so the previous one stays in force: ${messageOf(error)}`, {
+        rootKeyIgnored: key?.accessKey,
+      });
+    } finally {
+      if (this.#isStopped) await this.#keyReader?.close();
     }
   }
 
@@ -188,6 +231,7 @@ export class MachineFront {
   async #followCredentials(first: S3Server, token: () => string): Promise<void> {
     let gateway = first;
     for (await Bun.sleep(ROOT_KEY_MS); !this.#isStopped; await Bun.sleep(ROOT_KEY_MS)) {
+      if (this.#isNewKeyPending) await this.#storePendingKey(token());
       if (Buffer.compare(parseToken(token()).seed, this.#seed) !== 0) {
         await Promise.all([gateway.drain(), this.#page?.drain()]);
         [this.#gateway, this.#page] = [undefined, undefined];

@@ -12,7 +12,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { hostOf as failureDomainOf } from "../../core/cluster/map/placement.ts";
-import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
+import { deadOf, largestWriteQuorum, placeable } from "../../core/cluster/map/standing.ts";
 import { isMajority } from "../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../core/cluster/membership/machines.ts";
 import { partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
@@ -86,7 +86,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   // The last replicas of a partition cannot be given up. The other partitions still need a SuperNode for S3.
   if (survivor === undefined && lost.length > 0) return { ...lossless, skippedNodes, losing: lost.length };
   // `qdfs remove --dead` needs N other DataNodes, so only a recovery lets one of two disks take writes again.
-  const hasQuorum = unreadable.length === 0 && live.size >= map.policy.w;
+  const hasQuorum = unreadable.length === 0 && live.size >= largestWriteQuorum(map);
   if (hasMajority && lostNodes.length > 0 && hasQuorum && partitionsLosingWrites(map, lostNodes) === 0)
     throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
   const losing = partitionsLosingWrites(map, lostNodes);

@@ -191,6 +191,9 @@ export function replacementWithLoss(names: readonly string[]): string {
 export const RECOVERY_WITH_LOSS =
   "qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies, and without the data that only they had";
 
+export const RECOVERY_WITHOUT_SPARE =
+  "qdfs recover --accept-loss   # only if what is down is lost, and you have no replacement: takes writes again, with fewer copies. Data that was acknowledged is kept";
+
 /** After a loss, the owner of a list either replaces what is lost, or continues without it. */
 interface Choice {
   readonly replace: string;

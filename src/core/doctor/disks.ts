@@ -23,10 +23,14 @@ function nodesOf(map: ClusterMap, { addresses }: DiskProblem): readonly NodeNumb
 }
 
 /** A step for somebody at the machine. It is a comment, so that a shell skips it. */
-function physicalStep({ launch }: Observations["map"], { machine, directory, fault }: DiskProblem): string {
+function physicalStep({ launch }: Observations["map"], { machine, directory, fault, outdated }: DiskProblem): string {
   if (launch?.supervisedNodes)
     return oneLine(
       `# repair ${shellQuote(directory)} or its disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes`,
+    );
+  if (outdated)
+    return oneLine(
+      `# on ${machine}: if you still have the newer disk of ${shellQuote(directory)}, mount that, and restart the server`,
     );
   return oneLine(`# on ${machine}: ${STEPS[fault](shellQuote(directory))}`);
 }
@@ -37,17 +41,17 @@ export function diskStep({ map, diskProblems = [] }: Observations, number: NodeN
   return problem && physicalStep(map, problem);
 }
 
-/** `giveUp` returns the commands for DataNodes whose data is lost. */
+/** `giveUp` returns the commands for a disk whose current data is lost. */
 export function diskFindings(
   { map, diskProblems = [] }: Pick<Observations, "map" | "diskProblems">,
-  giveUp: (nodes: readonly NodeNumber[]) => readonly string[] = () => [],
+  giveUp: (nodes: readonly NodeNumber[], problem: DiskProblem) => readonly string[] = () => [],
 ): readonly DoctorFinding[] {
   return diskProblems.flatMap((problem) => {
     const { machine, directory, fault, error } = problem;
     const nodes = nodesOf(map, problem);
     if (fault === "empty" && nodes.length === 0) return []; // it is about to join
     const what = `${formatDiskProblem(problem)}${nodes.length === 0 ? "" : `. It should hold ${nodeList(nodes)}`}`;
-    const fix = [physicalStep(map, problem), ...(fault === "failed" || fault === "empty" ? giveUp(nodes) : [])];
+    const fix = [physicalStep(map, problem), ...(fault === "failed" || fault === "empty" ? giveUp(nodes, problem) : [])];
     return [
       { ...finding(`disk-${fault}`, "warning", what, { fix }), disk: { machine, directory, nodes: nodes.map(nodeName), error } },
     ];

@@ -25,7 +25,7 @@ export function restoreSteps(map: ObservedMap, fork: Fork = { rolledBack: [], wi
   const start = isListed(map) ? "qdfs server LIST" : "qdfs supernode --data DIR";
   return [
     "# stop all servers, and copy their data directories. Do not empty any of them",
-    `${start} --restored   # once, on ${firstMachine(map, fork)}. Then start the others. Deleted files may come back: see \`qdfs help recovery\``,
+    `${start} --restored   # once, on ${firstMachine(map, fork)}. Then start the others. Deleted files and revoked keys may come back: see \`qdfs help recovery\``,
   ];
 }
 

@@ -4,18 +4,19 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { SALVAGE_RUNBOOK } from "../cluster/map/salvage.ts";
-import { deadOf, losesWrites, placeable } from "../cluster/map/standing.ts";
+import { deadOf, largestWriteQuorum, losesWrites, placeable } from "../cluster/map/standing.ts";
 import { hasSeveral } from "../cluster/map/supernodes.ts";
 import { accountLabel, labelIn, machineOf, machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import {
   lostDiskChoice,
   lostMachineChoice,
   RECOVERY_WITH_LOSS,
+  RECOVERY_WITHOUT_SPARE,
   replacement,
   replacementWithLoss,
   retirement,
 } from "./disk-advice.ts";
-import { outcomeOf } from "./exposure.ts";
+import { awayIn, outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { isListed } from "./launch.ts";
 import { answering, ledStatus, type Observations } from "./observations.ts";
@@ -37,7 +38,7 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   const outcome = outcomeOf(map, live);
   // `qdfs replace` refuses to give up the last replica of a partition.
   if (outcome.lost.length > 0) return [SALVAGE];
-  if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
+  if (!survivorsHaveEverything(observations)) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     const canRecover = (!hasSeveral(map) || machinesIn(map).length === 1) && outcome.unreadable.length > 0;
     return [replacementWithLoss(names), ...(canRecover ? [RECOVERY_WITH_LOSS] : [])];
@@ -50,7 +51,25 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
     const { replace, shrink } = name === nodeName(number) ? lostDiskChoice(map, number) : lostMachineChoice(name);
     return canShrink ? [replace, shrink] : [replace];
   });
-  return [...new Set(hints)];
+  return [...new Set(hints), ...withoutSpareHints(observations)];
+}
+
+/** Whether the DataNodes that answer have every acknowledged write, and enough shards of every chunk. */
+export function survivorsHaveEverything(observations: Observations): boolean {
+  const { map } = observations;
+  const live = answering(observations);
+  const silent = new Set(awayIn(map, live));
+  return !distinctSets(map).some((set) => losesWrites(set, silent)) && outcomeOf(map, live).fewShards.length === 0;
+}
+
+/** The way on without a new disk, if the survivors have everything, but are too few for a write, as one disk of two is. */
+export function withoutSpareHints(observations: Observations): readonly string[] {
+  const { map } = observations;
+  const canRecover = !hasSeveral(map) || (isListed(map) && machinesIn(map).length === 1);
+  const areTooFew = answering(observations).size < largestWriteQuorum(map);
+  // If no SuperNode is left, a recovery only rebuilds one. The finding about the SuperNodes names that step.
+  const hasSuperNode = observations.superNodes.some(({ answer }) => typeof answer !== "string");
+  return canRecover && areTooFew && hasSuperNode && survivorsHaveEverything(observations) ? [RECOVERY_WITHOUT_SPARE] : [];
 }
 
 /** Reports the accounts of machines whose servers were removed one by one. */

@@ -5,6 +5,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatPhi, parseAddress } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
+import type { DiskProblem } from "../cluster/health/disk-problem.ts";
 import { nodesAwaitingUpgrade } from "../cluster/levels/format-level.ts";
 import { nodeOf } from "../cluster/map/map.ts";
 import { deadOf, placeable, standingOf } from "../cluster/map/standing.ts";
@@ -14,20 +15,28 @@ import { lastAddressOf } from "../cluster/membership/replacement.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { clockFindings } from "./clocks.ts";
-import { addition, deadRemoval, drainCancellation, dyingDiskHints, removal, removedPodHints } from "./disk-advice.ts";
+import {
+  addition,
+  deadRemoval,
+  drainCancellation,
+  dyingDiskHints,
+  removal,
+  removedPodHints,
+  replacement,
+} from "./disk-advice.ts";
 import { diskFindings, diskStep } from "./disks.ts";
-import { outcomeOf } from "./exposure.ts";
+import { awayIn, outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { restoreSteps } from "./fork.ts";
 import { isListed, managedStart } from "./launch.ts";
-import { machineFindings, replaceHints, SALVAGE } from "./machines.ts";
+import { machineFindings, replaceHints, SALVAGE, survivorsHaveEverything, withoutSpareHints } from "./machines.ts";
 import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
-import { canFollowNewSuperNode, loneSurvivor, superNodeFindings } from "./supernodes.ts";
+import { canFollowNewSuperNode, loneSurvivor, recoverHint, superNodeFindings } from "./supernodes.ts";
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
   const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
   return [
-    ...diskFindings(observations, (nodes) => giveUpHints(observations, nodes)),
+    ...diskFindings(observations, (nodes, problem) => failedDiskHints(observations, nodes, problem)),
     ...superNodeFindings(observations),
     ...machineFindings(observations),
     ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
@@ -67,9 +76,9 @@ function nodeFindings(
   if (isRefused(observations, number)) {
     const what = `${name} has ended, because its disk was refused`;
     const alarm = alarmAbout(observations.status, number, "refused");
-    return [
-      finding("disk-refused", "warning", what, { examples: alarm ? formatAlarm(alarm) : [], fix: restoreHints(observations) }),
-    ];
+    // The alarm advises a restore, because its DataNode cannot know what the others have.
+    const examples = alarm && !canReplaceRefused(observations, number) ? formatAlarm(alarm) : [];
+    return [finding("disk-refused", "warning", what, { examples, fix: refusedHints(observations, number) })];
   }
   const again =
     diskStep(observations, number) ??
@@ -188,7 +197,7 @@ function returnHints(observations: Observations, number: NodeNumber): readonly s
   const { map, status } = observations;
   const name = nodeName(number);
   if (alarmAbout(status, number, "not-admitted")) return [admission(name)];
-  if (isRefused(observations, number)) return restoreHints(observations);
+  if (isRefused(observations, number)) return refusedHints(observations, number);
   const managed = diskStep(observations, number) ?? managedStart(map, "datanode", addressOf(map, number));
   return [managed ?? `${startByHand(observations, number)}   # starts ${name} again; add any other flags that it had`];
 }
@@ -207,10 +216,47 @@ function admission(name: string): string {
   return shellCommand`qdfs admit ${name}   # if its old process will never run again`;
 }
 
-/** Other DataNodes may have refused the disk while no SuperNode was leading. Then there is no alarm. */
-function isRefused({ status, nodes, refusedByPeers = [] }: Observations, number: NodeNumber): boolean {
+/** The disk may have been refused while no SuperNode was leading. Then only other DataNodes or its machine know that. */
+function isRefused({ map, status, nodes, refusedByPeers = [], diskProblems = [] }: Observations, number: NodeNumber): boolean {
   if (alarmAbout(status, number, "refused")) return true;
-  return refusedByPeers.includes(number) && typeof nodes.get(number)?.answer === "string";
+  if (typeof nodes.get(number)?.answer !== "string") return false;
+  const outdated = diskProblems.flatMap((problem) => (problem.outdated === "datanode" ? problem.addresses : []));
+  return refusedByPeers.includes(number) || outdated.includes(nodeOf(map, number).grpc);
+}
+
+function failedDiskHints(observations: Observations, nodes: readonly NodeNumber[], { outdated }: DiskProblem): readonly string[] {
+  if (outdated === undefined) return giveUpHints(observations, nodes);
+  // A refused DataNode has a finding of its own.
+  const isOnlySuperNode = outdated === "supernode" && nodes.every((number) => answering(observations).has(number));
+  return isOnlySuperNode && ledStatus(observations) === undefined ? [recoverHint(observations)] : [];
+}
+
+/** Whether the refused disk is certainly not needed. All other DataNodes must answer, because any of them could show a fork. */
+function canReplaceRefused(observations: Observations, number: NodeNumber): boolean {
+  const { map } = observations;
+  const dead = deadOf(map);
+  const away = awayIn(map, answering(observations)).filter((other) => !dead.has(other));
+  if (!isListed(map) || !away.includes(number) || !away.every((other) => isRefused(observations, other))) return false;
+  return survivorsHaveEverything(observations) && canChangeMap(observations);
+}
+
+/** A replacement is preferred, because a restore stops the store, and can bring back what was deleted or revoked. */
+function refusedHints(observations: Observations, number: NodeNumber): readonly string[] {
+  if (!canReplaceRefused(observations, number)) return restoreHints(observations);
+  const name = nodeName(number);
+  const remark =
+    "if there is no newer disk: first mount an empty one, or move the copy out of the directory. The other disks have everything, but keep the copy until this has finished";
+  return [
+    diskStep(observations, number) ?? `# if you still have the newer disk of ${name}, mount that, and restart the server`,
+    replacement(name, remark),
+  ];
+}
+
+/** Whether a SuperNode leads, or `qdfs replace` can make one the leader. */
+function canChangeMap(observations: Observations): boolean {
+  const { map } = observations;
+  const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
+  return ledStatus(observations) !== undefined || canRebuild || loneSurvivor(observations) !== undefined;
 }
 
 function needsRefusedDisks(observations: Observations): boolean {
@@ -225,7 +271,7 @@ function restoreHints(observations: Observations): readonly string[] {
   if (!needsRefusedDisks(observations)) return restoreSteps(map);
   const start = isListed(map) ? "qdfs server LIST" : "qdfs supernode --data DIR";
   return [
-    `${start} --restored   # if no newer disks can be started: stop all servers, start one with this flag added (if possible, one that was not put back), and then the others. Changes that none of the disks has are lost`,
+    `${start} --restored   # if no newer disks can be started: stop all servers, start one with this flag added (if possible, one that was not put back), and then the others. Changes that none of the disks has are lost, and revoked keys may come back`,
   ];
 }
 
@@ -242,9 +288,7 @@ function isOutageInDoubt(observations: Observations): boolean {
 /** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
   const { map } = observations;
-  if (needsRefusedDisks(observations) || isOutageInDoubt(observations)) return [];
-  const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
-  if (ledStatus(observations) === undefined && !canRebuild && loneSurvivor(observations) === undefined) return [];
+  if (needsRefusedDisks(observations) || isOutageInDoubt(observations) || !canChangeMap(observations)) return [];
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number) && !isRefused(observations, number));
   if (lost.length === 0) return [];
@@ -257,5 +301,6 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
     ...lost.map((number) => deadRemoval(number, "only if it never comes back")),
+    ...withoutSpareHints(observations),
   ];
 }

@@ -55,6 +55,11 @@ export class SeveralDisks {
     await this.#shell(`mount --bind shelf/${disk} data${at}`);
   }
 
+  /** Copies a disk of the stopped machine. `bringBack(copy, disk)` mounts the copy in its place. */
+  async copy(disk: number, copy: number): Promise<void> {
+    await this.#shell(`mkdir shelf/${copy}; mount -t tmpfs disk shelf/${copy}; cp -a shelf/${disk}/. shelf/${copy}`);
+  }
+
   /** Unmounts the disks, and kills their servers. */
   async takeAway(...disks: number[]): Promise<void> {
     for (const disk of disks) {

@@ -13,6 +13,8 @@ export interface DiskProblem {
   readonly directory: string;
   readonly fault: DiskFault;
   readonly error: string;
+  /** Which server was refused as an older copy. The fault is then `failed`, because older releases reject unknown faults. */
+  readonly outdated?: "datanode" | "supernode" | undefined;
   /** The addresses of the DataNodes that belong there, if the machine knows them. */
   readonly addresses: readonly string[];
 }

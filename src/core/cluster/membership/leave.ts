@@ -165,8 +165,10 @@ function requireEnough(map: ClusterMap, node: Node): void {
   const words = others.map((other) => `${nodeName(other.number)} is ${whyNot(other)}`);
   const why = words.length > 0 ? ` (${words.join(", ")})` : "";
   const left = `only ${formatMany(up.length, "DataNode")} ${up.length === 1 ? "is" : "are"} left for ${formatCopies(n)}${why}`;
+  const stopsWrites = node.state === NodeState.DOWN && up.length > 0 && up.length < map.policy.w;
+  const without = stopsWrites ? ". To continue with fewer copies instead, see `qdfs recover --dry-run`" : "";
   throw new QdfsError("CLUSTER_WAITING", `without ${nodeName(node.number)}, ${left}. Start another one first`, {
-    hint: "`qdfs doctor` prints the command that adds or starts a DataNode in this store",
+    hint: `\`qdfs doctor\` prints the command that adds or starts a DataNode in this store${without}`,
     need: n,
     got: up.length,
   });

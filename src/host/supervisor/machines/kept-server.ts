@@ -5,6 +5,7 @@
 import type { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
 import { formatDuration } from "../../../core/base/units.ts";
+import { lineageErrorIn } from "../../../core/cluster/map/lineage.ts";
 import type { ReadyLine } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "../restart-loop.ts";
@@ -33,8 +34,10 @@ export class KeptServer {
     this.#say = say;
     // The machine gets new keys for an empty directory, and for a DataNode whose keys were revoked.
     const getsNewKeys = ({ code }: QdfsError): boolean => this.#diskId === undefined || code === "ACCESS_DENIED";
+    // Each start of an older copy adds an incarnation to its bounded list, and so displaces the evidence against it.
+    const isFinal = (failure: QdfsError): boolean => isFinalFailure(failure) || lineageErrorIn(failure.message) !== undefined;
     this.#restarts = new RestartLoop({
-      policy: { ...RESTARTS, isFinal: (failure) => isFinalFailure(failure) && !getsNewKeys(failure) },
+      policy: { ...RESTARTS, isFinal: (failure) => isFinal(failure) && !getsNewKeys(failure) },
       start: async () => {
         this.#isDue = true;
       },

@@ -31,6 +31,7 @@ const ReportedProblem = v.object({
   directory: v.string(),
   fault: v.picklist(DISK_FAULTS),
   error: v.string(),
+  outdated: v.optional(v.picklist(["datanode", "supernode"])),
   addresses: v.pipe(v.array(v.string()), v.readonly()),
 });
 

@@ -11,6 +11,7 @@ import { nodeName } from "../../../core/base/ids.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../../core/base/units.ts";
 import { type DiskProblem, formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
+import { lineageErrorIn } from "../../../core/cluster/map/lineage.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
@@ -31,6 +32,7 @@ import type { MachineOptions } from "./machine-options.ts";
 import type { MachineState } from "./machine-state.ts";
 import { mergeRenames } from "./renames.ts";
 import type { RepairRequest } from "./repair-requests.ts";
+import { chooseRestoreSource } from "./restore-source.ts";
 import { findSetAside, moveSuperNode, setAside } from "./supernode-directory.ts";
 
 /** The pause after a failed move of the SuperNode, because each attempt stops it. */
@@ -43,8 +45,11 @@ export class MachineServers {
   readonly #log: WaitingLog;
   /** By the place of their directories. */
   readonly #servers = new Map<string, KeptServer>();
-  /** Arguments for the next successful start of the SuperNode only. */
-  #onceArgs: readonly string[];
+  /** Whether a SuperNode has yet to start with --restored, and which one that is. */
+  #isRestoring: boolean;
+  #restoreSource: ServerDirectory | undefined;
+  /** The disk ID of the first SuperNode, if a restore begins from a further one. It stays down until it is set aside. */
+  #passedOver: string | undefined;
   /** Set while the SuperNode's directory is being moved, which keeps it from starting. */
   #moving: Promise<void> | undefined;
   #moveDueMs = 0;
@@ -54,7 +59,7 @@ export class MachineServers {
     this.#options = options;
     this.#state = state;
     this.#log = log;
-    this.#onceArgs = options.restored ? ["--restored"] : [];
+    this.#isRestoring = options.restored;
     const serverOf = (directory: ServerDirectory): KeptServer => this.#serverOf(directory);
     this.further = new FurtherSuperNodes({ options, state, log, serverOf, start: (...args) => this.#startSuperNode(...args) });
   }
@@ -95,13 +100,30 @@ export class MachineServers {
     const usable = this.#usable();
     this.#watchDisks();
     const superNode = this.#superNodeAmong(usable);
-    if (superNode !== undefined && this.#moving === undefined && this.#isDue(superNode))
+    if (superNode !== undefined && this.#isRestoring && this.#restore(superNode)) return;
+    if (superNode && superNode.identity?.diskId !== this.#passedOver && this.#moving === undefined && this.#isDue(superNode))
       void this.#startSuperNode(superNode, ["--existing"]);
-    // A restore is refused while another server serves, so they wait for the outcome of the first attempt.
-    if (superNode !== undefined && this.#onceArgs.length > 0 && this.#serverOf(superNode).failure === undefined) return;
     this.further.startMembers();
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
       if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
+  }
+
+  /** Returns true during the first attempt. The other servers wait for it, because a restore is refused while one serves. */
+  #restore(first: ServerDirectory): boolean {
+    if (this.#restoreSource === undefined) {
+      this.#restoreSource = chooseRestoreSource(first, this.further.current, this.#options);
+      if (this.#restoreSource !== first) {
+        this.#passedOver = first.identity?.diskId;
+        this.#options.say(`the restore uses the cluster map of ${this.#restoreSource.path}, which is the newest one`);
+      }
+    }
+    const source = this.#restoreSource.portOffset ? this.#restoreSource : first;
+    if (this.#serverOf(source).failure !== undefined) {
+      this.#passedOver = undefined;
+      return false;
+    }
+    if (this.#isDue(source)) void this.#startSuperNode(source, ["--existing"]);
+    return true;
   }
 
   /** Starts the servers that need the cluster's leader. `mayAddSuperNode` is asked last. @throws QdfsError as the client */
@@ -296,6 +318,16 @@ export class MachineServers {
     const servers = [...dataNodes, ...[superNode, ...further].filter(isMember)].map((one) => this.#serverOf(one));
     if (servers.some(({ isBlocked }) => isBlocked))
       return { ...disk, fault: "hung", error: "a call on its disk does not return" };
+    const isOutdated = (server: KeptServer): boolean => lineageErrorIn(server.failure?.message ?? "") !== undefined;
+    if (dataNodes.some((one) => isOutdated(this.#serverOf(one))))
+      return { ...disk, fault: "failed", outdated: "datanode", error: "it is an older copy, which lacks later changes" };
+    if (servers.some(isOutdated))
+      return {
+        ...disk,
+        fault: "failed",
+        outdated: "supernode",
+        error: "its SuperNode is an older copy, which lacks later changes",
+      };
     const ended = servers.find((server) => server.failure?.code === "DATA_DIR_UNUSABLE")?.failure;
     if (ended !== undefined) return { ...disk, fault: "failed", error: ended.message };
     const isEmpty = !dataNodes.some(isMember) && !servers.some(({ isRunning }) => isRunning);
@@ -392,7 +424,8 @@ export class MachineServers {
     if (this.#isStopped) return;
     const { list, port, quorum, superFlags } = this.#options;
     const { portOffset = 0 } = directory;
-    const onceArgs = isMember(directory) && portOffset === 0 ? this.#onceArgs : [];
+    const restores = this.#isRestoring && isMember(directory) && portOffset === (this.#restoreSource?.portOffset ?? 0);
+    const onceArgs = restores ? ["--restored"] : [];
     // A recovery moves partitions, so it must not wait for the cluster to grow.
     const isGrowing =
       this.#state.record.copies < copiesFor(list) && !wayIn.some((arg) => /^--(without-others|lost-node)/.test(arg));
@@ -402,7 +435,7 @@ export class MachineServers {
     const args = [...this.#commonArgs(directory), ...wayIn, ...moves, ...expect, ...growing, ...onceArgs, ...superFlags];
     const launch = { role: "supernode", port: port + portOffset, args: [...args, ...this.#diskArgs(directory)], env } as const;
     const ready = await this.#serverOf(directory).start(directory.identity?.diskId, launch);
-    if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
+    if (ready !== undefined && restores) this.#isRestoring = false;
   }
 
   /** The old and new addresses of SuperNodes whose machine has a new name, or another --port. */

@@ -1,0 +1,123 @@
+/** Runs what the doctor prints when a disk of one machine has failed or is outdated. No step may bring back a revoked token. */
+import { expect, test } from "bun:test";
+import { until } from "../../support/harness.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
+import { BUCKET, statusOf } from "../machine-objects.ts";
+import { refused } from "../machine-runbooks.ts";
+import { ROOT_ENV, ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
+import { SeveralDisks } from "./several-disks.ts";
+
+const COPY = 9;
+
+function withDisks(count: number, name: string, run: (store: SeveralDisks, mount: string) => Promise<void>): void {
+  test.if(WITH_MACHINES)(name, async () => {
+    await using network = await TestNetwork.create(1);
+    const store = await SeveralDisks.mount(network, count);
+    await store.create();
+    await run(store, network.mount);
+  });
+}
+
+/** Waits until the doctor says `words` and suggests a command that begins with `start`. `follow` runs that line in a shell. */
+async function advice({ machine }: SeveralDisks, words: string, start: string) {
+  let report = "";
+  const find = async (): Promise<string | undefined> => {
+    await Bun.sleep(1_000); // each look starts a process
+    report = (await machine.run(["doctor"])).stdout.toString();
+    return report.includes(words) ? report.match(/(?<=> )qdfs .*/g)?.find((line) => line.startsWith(start)) : undefined;
+  };
+  const line = await until(find, "", 90_000).catch(() => {
+    throw new Error(`the doctor does not advise ${start}: ${report}`);
+  });
+  const follow = async (): Promise<void> => {
+    const { exit, stderr } = await machine.exec(["sh", "-c", line.replace("qdfs", machine.binary)]);
+    expect(exit, stderr).toBe(0);
+  };
+  return { report, follow };
+}
+
+/** Starts the machine with a copy of the first disk that lacks some objects, and the revocation of anna's token. */
+async function bootWithOldCopy(store: SeveralDisks): Promise<void> {
+  const { machine } = store;
+  await machine.ok(["token", "create", "--name", "anna", "--role", "reader"]);
+  await machine.stop();
+  await store.copy(1, COPY);
+  await store.boot();
+  await machine.ok(["token", "revoke", "anna", "--wait", "1m"]);
+  await store.objects.putSome(machine);
+  await machine.stop();
+  await store.takeAway(1);
+  await store.bringBack(COPY, 1);
+  await store.boot();
+}
+
+const CURES: Record<string, (store: SeveralDisks, replace: () => Promise<void>, mount: string) => Promise<unknown>> = {
+  async "emptying and replacing it"({ machine }, replace, mount) {
+    await machine.shell(`cd ${mount}; mkdir kept; mv data1/* kept`);
+    await replace();
+  },
+  async "the newer disk"(store) {
+    await store.takeAway(1);
+    await store.bringBack(1);
+    await store.boot();
+  },
+  "a restore": (store) => store.boot("--restored"),
+};
+
+for (const count of [2, 3])
+  for (const [name, cure] of Object.entries(CURES))
+    withDisks(count, `an old copy of the first of ${count} disks is cured by ${name}`, async (store, mount) => {
+      await bootWithOldCopy(store);
+      const { report, follow } = await advice(store, "data1 on 127.0.0.1 is not used: it is an older copy", "qdfs replace");
+      expect(report).not.toContain("--restored");
+      await cure(store, follow, mount);
+      await store.untilWhole(count);
+      expect(await store.machine.ok(["token", "ls"])).not.toContain("anna");
+      await store.expectReadable();
+    });
+
+withDisks(3, "the doctor names a failed directory while a further SuperNode leads", async (store) => {
+  await store.takeAway(1);
+  const { follow } = await advice(store, "data1 on 127.0.0.1 is not used", "qdfs replace");
+  await store.insertNew(1);
+  await follow();
+  await store.untilWhole(3);
+  await store.expectReadable();
+});
+
+for (const lost of [1, 2])
+  withDisks(2, `without disk ${lost} of two and without a spare, the advice lets the other take writes`, async (store) => {
+    const { machine } = store;
+    await store.takeAway(lost);
+    const named = `data${lost} on 127.0.0.1 is not used`;
+    const { follow } = await advice(store, named, "qdfs recover --accept-loss");
+    if (lost === 2) {
+      await advice(store, "down, no heartbeat", "qdfs recover");
+      expect(await refused(machine, ["remove", "--dead", await store.nodeOn(lost)])).toContain("qdfs recover --dry-run");
+      await machine.ok(["quorum", "set", "n=1", "--no-wait"]);
+    }
+    await follow();
+    await store.objects.putSome(machine);
+    await store.expectReadable();
+    expect((await machine.run(["doctor"])).stdout.toString()).toContain(named);
+  });
+
+withDisks(2, "a changed root password waits for the missing disk, while the previous one serves reads", async (store) => {
+  const { machine } = store;
+  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
+  await Bun.sleep(5_000);
+  await machine.stop();
+  await store.takeAway(1);
+  const secretKey = "another-password";
+  const run = machine.start(store.list, { ...ROOT_ENV, MINIO_ROOT_PASSWORD: secretKey });
+  expect(JSON.stringify(await run.ready)).not.toContain(ROOT_KEY.secretKey);
+  await run.says("the new root key is not in force yet");
+  await store.expectReadable();
+
+  await store.bringBack(1);
+  await run.says("the new root key is now in force");
+  const statusFor = (caller: S3Caller) => statusOf(caller.presign("GET", `/${BUCKET}/object-5`));
+  const renewed = new S3Caller({ endpoint: machine.s3, ...ROOT_KEY, secretKey });
+  await until(async () => (await statusFor(renewed)) === 200, "the new password works");
+  expect(await statusFor(store.s3)).toBe(403);
+});
