@@ -6,7 +6,7 @@
  *   qdfs drain [--cancel], qdfs remove [--dead], qdfs quorum set, qdfs weights     here
  *   qdfs replace NODE|MACHINE                          ../cluster/replacement.test.ts, ../bad-year/follow-the-doctor.test.ts
  *   qdfs replace --accept-loss, qdfs retire --dead     ../machines/machines-exits.test.ts
- *   qdfs recover --accept-loss                         ../machines/machines-exits.test.ts
+ *   qdfs recover --accept-loss                         ../machines/machines-exits.test.ts, ../machines/failed-disk-advice.test.ts
  *
  * These are run, but not in answer to a finding:
  *   qdfs quorum set majority,n=1                       ../machines/machines-full.test.ts

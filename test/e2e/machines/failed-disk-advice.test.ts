@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-import { BUCKET, statusOf } from "../machine-objects.ts";
+import { BUCKET, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused } from "../machine-runbooks.ts";
 import { ROOT_ENV, ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
@@ -37,7 +37,7 @@ async function advice({ machine }: SeveralDisks, words: string, start: string) {
 }
 
 /** Starts the machine with a copy of the first disk that lacks some objects, and the revocation of anna's token. */
-async function bootWithOldCopy(store: SeveralDisks): Promise<void> {
+async function bootWithOldCopy(store: SeveralDisks, putBack: () => Promise<unknown>): Promise<void> {
   const { machine } = store;
   await machine.ok(["token", "create", "--name", "anna", "--role", "reader"]);
   await machine.stop();
@@ -46,8 +46,7 @@ async function bootWithOldCopy(store: SeveralDisks): Promise<void> {
   await machine.ok(["token", "revoke", "anna", "--wait", "1m"]);
   await store.objects.putSome(machine);
   await machine.stop();
-  await store.takeAway(1);
-  await store.bringBack(COPY, 1);
+  await putBack();
   await store.boot();
 }
 
@@ -67,7 +66,7 @@ const CURES: Record<string, (store: SeveralDisks, replace: () => Promise<void>, 
 for (const count of [2, 3])
   for (const [name, cure] of Object.entries(CURES))
     withDisks(count, `an old copy of the first of ${count} disks is cured by ${name}`, async (store, mount) => {
-      await bootWithOldCopy(store);
+      await bootWithOldCopy(store, () => store.takeAway(1).then(() => store.bringBack(COPY, 1)));
       const { report, follow } = await advice(store, "data1 on 127.0.0.1 is not used: it is an older copy", "qdfs replace");
       expect(report).not.toContain("--restored");
       await cure(store, follow, mount);
@@ -75,6 +74,15 @@ for (const count of [2, 3])
       expect(await store.machine.ok(["token", "ls"])).not.toContain("anna");
       await store.expectReadable();
     });
+
+withDisks(2, "if only a SuperNode is an old copy, the advice keeps the DataNode of its disk", async (store, mount) => {
+  await bootWithOldCopy(store, () => store.machine.shell(`cd ${mount}; rm -r data1/super; cp -a shelf/${COPY}/super data1`));
+  const { report, follow } = await advice(store, "its SuperNode is an older copy", "qdfs recover --only-supernodes");
+  expect(report).not.toContain("--restored");
+  await follow();
+  await store.untilWhole(2);
+  expect(await store.machine.ok(["token", "ls"])).not.toContain("anna");
+});
 
 withDisks(3, "the doctor names a failed directory while a further SuperNode leads", async (store) => {
   await store.takeAway(1);
@@ -100,6 +108,8 @@ for (const lost of [1, 2])
     await store.objects.putSome(machine);
     await store.expectReadable();
     expect((await machine.run(["doctor"])).stdout.toString()).toContain(named);
+    await store.insertNew(lost);
+    await until(async () => (await untilSettled(machine, 2)).quorum.n === 2, "the files have two copies again");
   });
 
 withDisks(2, "a changed root password waits for the missing disk, while the previous one serves reads", async (store) => {
