@@ -6,7 +6,7 @@ import type { ObservedMap } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { lastAddressOf } from "../../core/cluster/membership/replacement.ts";
-import { askForOnlyDisk, findLocalMachine } from "../../host/supervisor/local-machine.ts";
+import { askForOnlyDisk, findLocalMachine, machinePortOf } from "../../host/supervisor/local-machine.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
 
@@ -28,7 +28,6 @@ export async function askForDiskProblems({
   const record = await findMachineOf(port, new Set(supernodes.map(hostOf)).size === 1).catch(ignoreFailure);
   if (record?.clusterId !== clusterId) return undefined;
   const { askMachine } = await import("../../host/supervisor/machines/machine-port.ts");
-  const { machinePortOf } = await import("../machines/local-repair.ts");
   const machinePort = parseAddress(machinePortOf(record)).port;
   const hosts = new Set(nodes.map(lastAddressOf).flatMap((address) => (address === NO_ADDRESS ? [] : [hostOf(address)])));
   const answers = await Promise.all([...hosts].map((host) => askMachine(formatAddress(host, machinePort), record.machineKey)));

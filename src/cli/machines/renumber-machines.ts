@@ -3,11 +3,10 @@ import { tokenIn } from "../../core/access/token.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, parseAddress } from "../../core/base/units.ts";
 import { type DoctorFinding, finding } from "../../core/doctor/finding.ts";
-import { findLocalMachine } from "../../host/supervisor/local-machine.ts";
+import { findLocalMachine, machinePortOf } from "../../host/supervisor/local-machine.ts";
 import { askMachine, type MachineReport } from "../../host/supervisor/machines/machine-port.ts";
 import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
 import type { Renames } from "../../host/supervisor/machines/renames.ts";
-import { machinePortOf } from "./local-repair.ts";
 
 export interface MovedMachines {
   readonly waiting: Renames;

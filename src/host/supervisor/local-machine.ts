@@ -7,7 +7,7 @@ import { addressesIn } from "../../core/access/token.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
-import { parseAddress } from "../../core/base/units.ts";
+import { formatAddress, parseAddress } from "../../core/base/units.ts";
 import { DISK_FAULTS, type DiskProblem } from "../../core/cluster/health/disk-problem.ts";
 import { CONNECT_MS } from "../../core/limits.ts";
 import { LOCAL_ROUTE, type LocalAnswer, MACHINE_PORT_OFFSET } from "./machine-route.ts";
@@ -59,6 +59,12 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
   }
   const hint = `${advice}, or log in with a token: qdfs login TOKEN`;
   throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+}
+
+/** HOST:PORT of the machine port on loopback. The token has the addresses of SuperNodes, from whose port all others follow. */
+export function machinePortOf({ token }: MachineRecord): string {
+  const [superNode = ""] = addressesIn([token]);
+  return formatAddress("127.0.0.1", parseAddress(superNode).port + MACHINE_PORT_OFFSET);
 }
 
 /**
