@@ -5,7 +5,7 @@
 import { memoryBytesMin } from "../../core/base/memory/memory-budget.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
-import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
+import { SUPERNODES_MAX, superNodesFor } from "../../core/cluster/map/supernodes.ts";
 import { parseQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { MIB, PARITY_SHARDS_MAX } from "../../core/limits.ts";
 import { chooseCode, chooseReplicas } from "../../host/minio/parity.ts";
@@ -63,8 +63,7 @@ export function planLayout(facts: LayoutFacts): LayoutPlan {
     memoryBytesMin({ gateway: gateways.isChosen ? gateways.count : 1, datanode, supernode: Math.min(supernode, datanode) });
   const countWith = (ofNewStore: number): number =>
     Math.min(datanode, superNodeCountOf({ asked: facts.superNodes, ofNewStore }, list, directories).superNodes ?? 1);
-  const { n } = parseQuorumSpec(redundancy.quorum);
-  const useful = n === 1 ? 1 : n < SUPERNODES_MAX ? REDUNDANCY : SUPERNODES_MAX;
+  const useful = superNodesFor(parseQuorumSpec(redundancy.quorum).n);
   const ofNewStore = [SUPERNODES_MAX, REDUNDANCY].find((count) => count <= useful && bytesFor(count) <= budgetBytes) ?? 1;
   const [supernode, wanted] = [countWith(ofNewStore), countWith(useful)];
   const shortage =

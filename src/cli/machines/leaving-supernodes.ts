@@ -14,7 +14,7 @@ import { machineOf, superNodesOn } from "../../core/cluster/membership/machines.
 import { lastAddressOf, partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { ledStatus, type Observations } from "../../core/doctor/observations.ts";
-import { loneSurvivor, observedSuperNodes } from "../../core/doctor/supernodes.ts";
+import { loneSurvivor, observedSuperNodes, survivingMinority } from "../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node, VacateReply } from "../../core/wire/messages.ts";
 import { localRepair } from "./local-repair.ts";
 
@@ -80,7 +80,7 @@ export function planWithoutLeader(
   const survivor = loneSurvivor(observations);
   if (survivor === undefined || map.storage) return undefined;
   const failed = silentNodes(observations, targets);
-  const silent = observedSuperNodes(observations).flatMap(({ number, name }) => (number === survivor.number ? [] : [name]));
+  const silent = observedSuperNodes(observations).flatMap(({ silence, name }) => (silence === undefined ? [] : [name]));
   if (failed.length < silent.length) return undefined;
   const numbers = failed.map(({ number }) => number);
   const first = `no SuperNode leads, so ${survivor.name} would first continue without ${andList(silent)}`;
@@ -90,7 +90,7 @@ export function planWithoutLeader(
 }
 
 /**
- * If the failed disks of a single machine held a majority of its SuperNodes, lets the last one continue alone (P32). The server
+ * If the failed disks of a single machine held a majority of its SuperNodes, lets a survivor continue alone (P32). The server
  * checks that the silent ones were on those disks. Returns a sentence that says what was done, or undefined if nothing was.
  * @throws QdfsError CLUSTER_WAITING, WRONG_STATE
  */
@@ -100,10 +100,10 @@ export async function continueWithoutDisks(
   { dryRun, acceptLoss }: Readonly<Record<"dryRun" | "acceptLoss", boolean>>,
 ): Promise<string | undefined> {
   const { map } = observations;
-  const survivor = loneSurvivor(observations);
+  const [survivor, ...others] = survivingMinority(observations);
   const failed = survivor === undefined ? [] : silentNodes(observations, targets);
   if (survivor === undefined || failed.length === 0) return undefined;
-  const silent = observedSuperNodes(observations).filter(({ number }) => number !== survivor.number);
+  const silent = observedSuperNodes(observations).filter(({ silence }) => silence !== undefined);
   const names = andList(silent.map(({ name }) => name));
   const numbers = failed.map(({ number }) => number);
   if (!acceptLoss && partitionsLosingWrites(map, numbers) > 0) {
@@ -115,6 +115,7 @@ export async function continueWithoutDisks(
     const how = `run this command on ${hostOf(survivor.address)}, without --dry-run`;
     throw new QdfsError("CLUSTER_WAITING", `no SuperNode leads. To let ${survivor.name} continue without ${names}, ${how}`);
   }
-  await repair({ step: "continue-alone", lost: silent.map(({ address }) => address), replaced: failed.map(lastAddressOf) });
+  const [lost, rejoining] = [silent, others].map((members) => members.map(({ address }) => address));
+  await repair({ step: "continue-alone", lost, rejoining, replaced: failed.map(lastAddressOf) });
   return `the SuperNode ${survivor.name} continues without ${names}`;
 }

@@ -20,13 +20,20 @@ import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quor
 import { outcomeOf } from "../../core/doctor/exposure.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
-import { canRecoverSuperNodes, type ObservedSuperNode, observedSuperNodes } from "../../core/doctor/supernodes.ts";
+import {
+  canRecoverSuperNodes,
+  type ObservedSuperNode,
+  observedSuperNodes,
+  survivingMinority,
+} from "../../core/doctor/supernodes.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/messages.ts";
 import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {
   /** The SuperNode that continues. Undefined: none is left, so one is rebuilt. */
   readonly survivor: ObservedSuperNode | undefined;
+  /** The addresses of the other surviving SuperNodes of a single machine, which stops them, and lets them join again. */
+  readonly rejoining: readonly string[];
   /** The SuperNodes that are given up. If there are none, the survivor has a majority already. */
   readonly lostSuperNodes: readonly ObservedSuperNode[];
   readonly lostNodes: readonly NodeNumber[];
@@ -58,8 +65,10 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const lostNodes = map.nodes.map(({ number }) => number).filter((number) => !live.has(number) && !dead.has(number));
   const hasMajority = isMajority(map, (number) => up.some((member) => member.number === number));
   const lostSuperNodes = hasMajority ? [] : silent;
+  const [, ...rejoining] = survivingMinority(observations).map(({ address }) => address);
   const lossless = {
     survivor,
+    rejoining,
     lostSuperNodes,
     lostNodes: [],
     skippedNodes: [],
@@ -72,7 +81,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   // The SuperNodes of a single machine can keep their majority while most of its disks are lost.
   if (hasMajority && up.length > 1 && !(isListed(map) && machinesIn(map).length === 1))
     throw refusal(`${names(up)} answer, and are a majority. Use \`qdfs replace\` for what has failed`);
-  if (!hasMajority && up.length > 1)
+  if (!hasMajority && up.length > 1 + rejoining.length)
     throw refusal(`${names(up)} answer, and only one SuperNode can continue alone. Stop the others first`);
   const alive = map.nodes.find(({ number, grpc }) => live.has(number) && lostSuperNodes.some((one) => isOn(one, grpc, survivor)));
   const isEnough = onlySuperNodes || (isListed(map) && (alive !== undefined || survivor === undefined));
@@ -93,6 +102,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);
   return {
     survivor,
+    rejoining,
     lostSuperNodes,
     lostNodes,
     skippedNodes,

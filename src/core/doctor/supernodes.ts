@@ -11,7 +11,15 @@ import { followNeed } from "../cluster/map/generation.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { placeable } from "../cluster/map/standing.ts";
-import { hasSeveral, isMajority, isVoter, STILL_STARTING, superNodeName, superNodesOf } from "../cluster/map/supernodes.ts";
+import {
+  hasSeveral,
+  isMajority,
+  isVoter,
+  STILL_STARTING,
+  superNodeName,
+  superNodesFor,
+  superNodesOf,
+} from "../cluster/map/supernodes.ts";
 import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { outcomeOf } from "./exposure.ts";
@@ -65,12 +73,19 @@ export function canRecoverSuperNodes(observations: Observations): boolean {
   );
 }
 
-/** The last SuperNode of a single machine that answers, if it has no majority. `qdfs replace` lets it continue alone. */
-export function loneSurvivor(observations: Observations): ObservedSuperNode | undefined {
+/**
+ * The SuperNodes of a single machine that answer, if they have no majority. `qdfs replace` lets the first continue alone. Of five
+ * SuperNodes, a second one may be left, which then joins again.
+ */
+export function survivingMinority(observations: Observations): readonly ObservedSuperNode[] {
   const { map } = observations;
-  const [survivor, another] = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
-  if (!isListed(map) || machinesIn(map).length > 1 || another !== undefined) return undefined;
-  return isMajority(map, (number) => number === survivor?.number) ? undefined : survivor;
+  const up = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
+  if (!isListed(map) || machinesIn(map).length > 1) return [];
+  return isMajority(map, (number) => up.some((one) => one.number === number)) ? [] : up;
+}
+
+export function loneSurvivor(observations: Observations): ObservedSuperNode | undefined {
+  return survivingMinority(observations)[0];
 }
 
 function isReached(observations: Observations, machine: string): boolean {
@@ -206,14 +221,17 @@ function singleMachineFindings({ map }: Observations, members: readonly Observed
   if (!isListed(map) || machinesIn(map).length > 1 || n === 1) return [];
   const disks = placeable(map).length;
   const findings: DoctorFinding[] = [];
+  const wanted = superNodesFor(n);
+  const remark = "restart with this flag once; if you have, the log says why a SuperNode is missing";
+  const fix = [`${shellCommand`qdfs server … --supernodes ${wanted}`}   # ${remark}`];
   if (members.length < Math.min(ENOUGH, disks)) {
     const what =
       members.length === 1
         ? `this machine has ${disks} disks, but only one SuperNode: without its disk, files cannot be listed, and S3 cannot start`
         : `this machine has ${disks} disks, but only two SuperNodes: without the leader's disk, the cluster cannot change`;
-    const fix = [
-      "qdfs server … --supernodes 3   # restart with this flag once; if you have, the log says why a SuperNode is missing",
-    ];
+    findings.push(finding("few-supernodes", "note", what, { fix }));
+  } else if (members.length < wanted && disks >= wanted) {
+    const what = `files have ${n} copies, but the ${members.length} SuperNodes can lose their majority when two disks fail`;
     findings.push(finding("few-supernodes", "note", what, { fix }));
   }
   if (disks === 2 && n === 2 && w === 2 && r === 2) {

@@ -5,7 +5,7 @@ import { settlesWithin } from "../../../src/host/supervisor/time-limit.ts";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, StoredObjects } from "../machine-objects.ts";
-import { ROOT_KEY, type TestMachine, type TestNetwork } from "../machines.ts";
+import { ROOT_ENV, ROOT_KEY, type TestMachine, type TestNetwork } from "../machines.ts";
 
 const START_MS = 240_000;
 
@@ -16,6 +16,8 @@ export class SeveralDisks {
   readonly #mount: string;
   /** The list with which the server starts. */
   list: readonly string[];
+  /** Further variables for the server. */
+  env: Readonly<Record<string, string>> = {};
 
   private constructor({ machines, mount }: TestNetwork, count: number) {
     this.machine = machines[0];
@@ -34,7 +36,7 @@ export class SeveralDisks {
   /** Starts the server after a crash of the machine, if it was running, and waits for S3. */
   async boot(...flags: string[]) {
     await this.machine.crash();
-    const run = this.machine.start([...this.list, "--bucket", BUCKET, ...flags]);
+    const run = this.machine.start([...this.list, "--bucket", BUCKET, ...flags], { ...ROOT_ENV, ...this.env });
     if (!(await settlesWithin(START_MS, run.ready))) throw new Error(`the server has not started: ${run.log()}`);
     await run.ready;
     return run;

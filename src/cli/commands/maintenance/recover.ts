@@ -122,7 +122,7 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
       `first stop ${survivor.name} at ${survivor.address}, and start it once with --without-others`,
     );
   if (survivor === undefined) await repair?.({ ...rebuildRequest(map), lostNodes: [...plan.skippedNodes] });
-  else if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
+  else if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone", rejoining: [...plan.rejoining] });
   await untilSurvivorLeads(ports, plan);
   if (plan.onlySuperNodes) return;
   await repair?.({ step: "give-up", diskIds: disksOfLostMachines(map, plan) });

@@ -14,6 +14,11 @@ type Members = Pick<ClusterMap, "members">;
 /** A predicate on a SuperNode, given its member number. */
 type Test = (number: number) => boolean;
 
+/** How many SuperNodes keep a majority without as many disks as this number of replicas does, as far as that is possible. */
+export function superNodesFor(replicas: number): number {
+  return replicas === 1 ? 1 : replicas < SUPERNODES_MAX ? 3 : SUPERNODES_MAX;
+}
+
 export function superNodeName(number: number): string {
   return `sn-${number}`;
 }

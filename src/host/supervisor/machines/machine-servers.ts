@@ -53,6 +53,8 @@ export class MachineServers {
   /** Set while the SuperNode's directory is being moved, which keeps it from starting. */
   #moving: Promise<void> | undefined;
   #moveDueMs = 0;
+  /** The ports of the SuperNodes that must stay down while another one starts without them. */
+  #heldPorts: readonly number[] = [];
   #isStopped = false;
 
   constructor(options: MachineOptions, state: MachineState, log: WaitingLog) {
@@ -220,7 +222,7 @@ export class MachineServers {
    * @throws QdfsError WRONG_STATE, or why it did not start
    */
   async restartSuperNodes(onceArgs: readonly string[]): Promise<void> {
-    const all = [this.#superNodeAmong(this.#usable()) ?? [], this.further.current].flat();
+    const all = this.#superNodes();
     if (all.length === 0) throw new QdfsError("WRONG_STATE", "this machine has no SuperNode");
     const serving = all.filter((one) => this.#serverOf(one).serving);
     if (serving.length > 1 && onceArgs.length > 0)
@@ -232,10 +234,25 @@ export class MachineServers {
   }
 
   /** Lets the surviving SuperNode continue without the others (P32). @throws QdfsError as restartSuperNodes */
-  async continueAlone({ lost = [], replaced = [] }: Extract<RepairRequest, { step: "continue-alone" }>): Promise<void> {
+  async continueAlone(request: Extract<RepairRequest, { step: "continue-alone" }>): Promise<void> {
+    const { lost = [], replaced = [], rejoining = [] } = request;
     for (const address of lost)
       this.#replacedHome(replaced, `the SuperNode at ${address}`, parseAddress(address).port - this.#options.port);
-    await this.restartSuperNodes(["--without-others"]);
+    this.#heldPorts = rejoining.map((address) => parseAddress(address).port);
+    try {
+      for (const one of this.#superNodes()) if (this.#isHeld(one)) await this.#serverOf(one).end();
+      await this.restartSuperNodes(["--without-others"]);
+    } finally {
+      this.#heldPorts = [];
+    }
+  }
+
+  #superNodes(): readonly ServerDirectory[] {
+    return [this.#superNodeAmong(this.#usable()) ?? [], this.further.current].flat();
+  }
+
+  #isHeld({ portOffset = 0 }: ServerDirectory): boolean {
+    return this.#heldPorts.includes(this.#options.port + portOffset);
   }
 
   /** Rebuilds a SuperNode from the DataNodes, after all were lost. @throws QdfsError WRONG_STATE, or why it did not start */
@@ -421,7 +438,7 @@ export class MachineServers {
   }
 
   async #startSuperNode(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
-    if (this.#isStopped) return;
+    if (this.#isStopped || this.#isHeld(directory)) return;
     const { list, port, quorum, superFlags } = this.#options;
     const { portOffset = 0 } = directory;
     const restores = this.#isRestoring && isMember(directory) && portOffset === (this.#restoreSource?.portOffset ?? 0);

@@ -10,8 +10,16 @@ export const GIVEN_UP_MAX = 1_000;
 const Texts = v.pipe(v.array(v.pipe(v.string(), v.maxLength(300))), v.maxLength(GIVEN_UP_MAX));
 
 export const RepairRequest = v.variant("step", [
-  /** Restarts the SuperNode once with --without-others (P32). The SuperNodes at `lost` must have been on disks in `replaced`. */
-  v.object({ step: v.literal("continue-alone"), lost: v.optional(Texts), replaced: v.optional(Texts) }),
+  /**
+   * Restarts the SuperNode once with --without-others (P32). The SuperNodes at `lost` must have been on disks in `replaced`.
+   * Those at `rejoining` still run on this machine. They are stopped first, and later join again as new members.
+   */
+  v.object({
+    step: v.literal("continue-alone"),
+    lost: v.optional(Texts),
+    replaced: v.optional(Texts),
+    rejoining: v.optional(Texts),
+  }),
   /** Records the disks of the lost machines (given-up.ts). */
   v.object({ step: v.literal("give-up"), diskIds: Texts }),
   /** Records that N was lowered, so that it rises again once all listed disks have joined. */

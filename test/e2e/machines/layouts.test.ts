@@ -1,0 +1,96 @@
+/** A store on several disks tolerates as many failed disks as its first start has printed. */
+import { expect, test } from "bun:test";
+import { builtBinary } from "../../support/harness.ts";
+import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import { untilSuggested } from "../machine-runbooks.ts";
+import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+import { SeveralDisks } from "./several-disks.ts";
+
+const PROMISE = /(\d) disks? may fail without loss of data, and (\d) disks? without an outage/;
+
+/** The first disks have the SuperNodes, so their loss is the worst case. */
+const firstDisks = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+for (const { disks, code, flags = [], env = {}, printed } of [
+  { disks: 3, code: "copies", printed: [2, 1] },
+  { disks: 4, code: "2+2", flags: ["--storage", "2+2"], printed: [2, 1] },
+  { disks: 8, code: "4+4", env: { MINIO_STORAGE_CLASS_STANDARD: "EC:4" }, printed: [4, 2] },
+])
+  test.if(WITH_MACHINES)(`${disks} disks with ${code} tolerate the failures that the start has printed`, async () => {
+    await using network = await TestNetwork.create(1);
+    const store = await SeveralDisks.mount(network, disks);
+    const { machine, objects } = store;
+    store.env = env;
+    const [line, ...counts] = PROMISE.exec((await store.boot(...flags)).log()) ?? [];
+    const [withoutLoss, withoutOutage] = counts.map(Number);
+    expect([withoutLoss, withoutOutage]).toEqual(printed);
+    const shown = await machine.ok(["storage"]);
+    expect(shown).toStartWith(`${code}: `);
+    expect(shown).toContain(line);
+    await objects.putSome(machine);
+    // Large objects must depend on their shards alone.
+    if (code !== "copies") await machine.ok(["storage", "set", code, "--drop-copies-after", "0s", "--until-done"]);
+
+    await store.takeAway(...firstDisks(withoutOutage));
+    await store.expectReadable();
+    await store.boot(...flags);
+    await objects.putSome(machine);
+    await store.expectReadable();
+
+    await store.takeAway(...firstDisks(withoutLoss).slice(withoutOutage));
+    await machine.ok(["recover", "--accept-loss"]);
+    await store.expectReadable();
+  });
+
+test.if(WITH_MACHINES)("a store with five SuperNodes goes back to 0.8.0, with or without preparation", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 5);
+  const { machine } = store;
+  await store.create("--quorum", "majority,n=5");
+  await store.untilWhole(5);
+
+  // That release starts only three of them, which are a majority.
+  machine.binary = releaseOf(RELEASE_0_8_0.commit);
+  await store.create();
+  await machine.ok(["token", "create", "--name", "anna", "--role", "reader"]);
+  machine.binary = builtBinary();
+  await store.boot();
+  await store.untilWhole(5);
+
+  await store.boot("--supernodes", "3");
+  await store.untilWhole(3);
+  await untilSuggested(machine, "qdfs server … --supernodes 5");
+  machine.binary = releaseOf(RELEASE_0_8_0.commit);
+  await store.takeAway(1);
+  await store.create();
+  await machine.ok(["token", "revoke", "anna"]);
+  await store.expectReadable();
+});
+
+test.if(WITH_MACHINES)("three disks are replaced at once, although two of five SuperNodes have no majority", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 5);
+  await store.create("--quorum", "majority,n=5");
+  await store.machine.ok(["repair"]);
+  const names = await Promise.all(firstDisks(3).map((disk) => store.nodeOn(disk)));
+  await store.takeAway(...firstDisks(3));
+  for (const disk of firstDisks(3)) await store.insertNew(disk);
+  await store.machine.ok(["replace", ...names, "--accept-loss"]);
+  await store.untilWhole(5);
+  await store.expectReadable();
+});
+
+test.if(WITH_MACHINES)("a store that has grown from one disk to four starts without the first", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 4);
+  const all = store.list;
+  store.list = [`${network.mount}/data1`];
+  await store.create();
+  await store.machine.stop();
+  store.list = all;
+  await (await store.boot()).says("now makes 3 copies");
+  await store.untilWhole(3);
+  await store.takeAway(1);
+  await store.create();
+  await store.expectReadable();
+});
