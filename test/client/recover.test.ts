@@ -25,6 +25,16 @@ test("a cluster of one machine keeps as many copies as its surviving disks allow
   expect([3, 4, 6].map(copies)).toEqual([1, 2, 3]);
 });
 
+test("of two surviving SuperNodes on a single machine, one continues and the other joins again", () => {
+  const planWithout = (away) => {
+    const { map, ...rest } = observedMembers({ nodes: 5, hosts: [..."aaaaa"], at: Array(5).fill("h1"), leader: 0, away });
+    const nodes = map.nodes.map((node) => ({ ...node, grpc: `h1:710${node.number}` }));
+    return planRecovery({ ...rest, map: { ...map, nodes, launch: { listed: true } } }, true);
+  };
+  expect(planWithout([1, 2, 3])).toMatchObject({ survivor: { name: "sn-4" }, rejoining: ["h1:7004"] });
+  expect(planWithout([1, 2])).toMatchObject({ lostSuperNodes: [], rejoining: [] });
+});
+
 test("a recovery that was interrupted after the SuperNode's restart continues with the DataNodes", () => {
   expect(plan({ at: ["h1"], leader: 1, dead: [2, 3] })).toMatchObject({ lostSuperNodes: [], lostNodes: [2, 3] });
 });

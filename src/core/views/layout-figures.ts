@@ -40,7 +40,7 @@ type Disk = readonly NodeStatus[];
 export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   const members = new Set(placeable(map).map(({ number }) => number));
   const reports = status.nodes.filter(
-    ({ node, usedBytes, freeBytes }) => node.state === NodeState.UP && usedBytes + freeBytes > 0,
+    ({ node, usedBytes, freeBytes }) => node.state !== NodeState.DOWN && usedBytes + freeBytes > 0,
   );
   const staying = reports.filter(({ node }) => members.has(node.number));
   if (map.partitions.length === 0 || staying.length < Math.max(members.size, map.policy.n)) return undefined;

@@ -12,7 +12,7 @@ import { mapOf, nodeOf, POLICY } from "./maps.ts";
 /** One machine. `devices` has a letter for each DataNode, which names its file system. `tib` has the sizes other than 1. */
 function layout(
   devices: string,
-  { quorum = "majority", code, voters = 3, silent = 0, down = 0, isListed = true, tib = {} } = {},
+  { quorum = "majority", code, voters = 3, silent = 0, state = NodeState.UP, isListed = true, tib = {} } = {},
 ) {
   const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h", storeLevel: 1 }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum) };
@@ -25,7 +25,7 @@ function layout(
     accounts: isListed ? [{ name: "machine-h-012345", role: "admin" }] : [],
   };
   const reports = nodes.map((node, at) => ({
-    node: at < down ? { ...node, state: NodeState.DOWN } : node,
+    node: at === 0 ? { ...node, state } : node,
     usedBytes: 0,
     capacityBytes: 0,
     freeBytes: (tib[devices[at]] ?? 1) * 2 ** 40 + FREE_BYTES_MIN,
@@ -38,6 +38,7 @@ const FIVE = { quorum: "majority,n=5", voters: 5 };
 
 test.each([
   ["three copies", "abcd", {}, 2, 1],
+  ["a late heartbeat", "abcd", { state: NodeState.SUSPECT }, 2, 1],
   ["two disks", "ab", { quorum: "read-optimized,n=2", voters: 1 }, 1, 0],
   ["one SuperNode", "abcd", { voters: 1 }, 2, 0],
   ["a silent SuperNode", "abcd", { silent: 1 }, 2, 0],
@@ -73,5 +74,5 @@ test.each([
 });
 
 test("nothing is promised while a DataNode is down", () => {
-  expect(formatLayout(layout("abcd", { down: 1 }))).toEqual([expect.stringContaining("unknown")]);
+  expect(formatLayout(layout("abcd", { state: NodeState.DOWN }))).toEqual([expect.stringContaining("unknown")]);
 });

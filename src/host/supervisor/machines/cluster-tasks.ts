@@ -64,7 +64,8 @@ export class ClusterTasks {
   /** How many rounds have reached the leader, and up to which round a command waits. */
   #rounds = 0;
   #awaitedRounds = 0;
-  #foundedMs: number | undefined;
+  /** The most SuperNodes that a new store has had, and since when. */
+  #joined: { readonly count: number; readonly sinceMs: number } = { count: 0, sinceMs: 0 };
   #isStopped = false;
 
   constructor(options: MachineOptions, member: Member, machineKey: string, log: WaitingLog) {
@@ -195,7 +196,7 @@ export class ClusterTasks {
     const what = state.record.isFounding ? "S3 starts" : addsCopies ? "the cluster adds copies" : "--storage is applied";
     const isWaiting = missing.length > 0 && (state.record.isFounding || addsCopies || this.#onComplete !== undefined);
     this.#log.note("missing", isWaiting ? formatAwaited(what, missing, goneDirectories(map, state.directories)) : undefined);
-    if (missing.length > 0 || this.#awaitsFurtherSuperNodes()) return;
+    if (missing.length > 0 || this.#awaitsFurtherSuperNodes(map)) return;
     if (isGrowing) await this.#addCopies(state, client, map);
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
@@ -203,10 +204,11 @@ export class ClusterTasks {
   }
 
   /** A new store tolerates the loss of a disk from its first request on, unless a further SuperNode cannot start. */
-  #awaitsFurtherSuperNodes(): boolean {
+  #awaitsFurtherSuperNodes({ supernodes }: ClusterMap): boolean {
     const { state, servers } = this.#member;
-    this.#foundedMs ??= performance.now();
-    return state.record.isFounding && servers.further.isChanging && performance.now() - this.#foundedMs < FURTHER_MS;
+    // They join one after the other, so the time limit applies to each of them.
+    if (supernodes.length > this.#joined.count) this.#joined = { count: supernodes.length, sinceMs: performance.now() };
+    return state.record.isFounding && servers.further.isChanging && performance.now() - this.#joined.sinceMs < FURTHER_MS;
   }
 
   async #tendAccounts(client: Client, map: ClusterMap): Promise<void> {
