@@ -40,6 +40,7 @@ export class RecoverCommand extends ClientCommand {
 
       The lost machines must not run again with their old data. They stop as soon as they reach a survivor, but until then they
       can act as a second cluster. Machines with empty disks join as new members, and the replication factor then rises again.
+      To return to more than three copies, use \`qdfs quorum set\`.
 
       If most or all SuperNodes are lost, but their machines run, use --only-supernodes. The command then keeps all DataNodes
       and all data. If no SuperNode is left, it rebuilds one on this machine, which needs the cluster secret. Then replace the
