@@ -157,9 +157,9 @@ export function checkRecord({ path, stripe, ticket }: RecordStripe): void {
 }
 
 /** @throws QdfsError BAD_REQUEST */
-export function checkRecheck({ chunks: suspects, shards, copies = [] }: Recheck): void {
+export function checkRecheck({ chunks: suspects, shards, copies = [], encoded = [] }: Recheck): void {
   checkShards(shards);
-  const chunks = [...suspects, ...copies];
+  const chunks = [...suspects, ...copies, ...encoded];
   if (chunks.length > SHARDS_ASKED_MAX || !chunks.every((chunk) => CHUNK_ID.test(chunk)))
     throw bad(`a hint can name at most ${SHARDS_ASKED_MAX} chunks, each by its upload and its index`);
 }

@@ -75,9 +75,11 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
       ...bulk,
       putChunk: async (chunk, owner, ...rest) => {
         this.#parts.garbage.noteWrite(chunk, owner);
+        // The shards that other DataNodes send have no owner, and have reserved their space.
+        if (owner === "") return await bulk.putChunk(chunk, owner, ...rest);
         const { autoPurge } = this.#parts.garbage;
         const receipt = await autoPurge.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
-        if (owner !== "") autoPurge.noteClientWrite(receipt.sizeBytes); // the shards that other DataNodes send have no owner
+        autoPurge.noteClientWrite(receipt.sizeBytes);
         return receipt;
       },
     };

@@ -6,6 +6,7 @@ import { AssertionFailed, assert, codeOf, messageOf, QdfsError, withDetails } fr
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../core/base/ids.ts";
 import { checkedName, isCachedAsSettings, isWritableWhenFull } from "../core/base/register-name.ts";
 import { checkedTraceparent } from "../core/base/trace-context.ts";
+import { withComingSpace } from "../core/cluster/capacity/coming-space.ts";
 import { chunkPartitionOf } from "../core/cluster/map/map.ts";
 import { isBehind } from "../core/cluster/map/stale.ts";
 import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
@@ -421,7 +422,7 @@ export class Dispatcher {
     const { alarms, garbage, replica } = this.#parts;
     try {
       const expectsRoom = replica.full || (alarms.databaseFull && garbage.autoPurge.expectsRoomFor(operationId));
-      return withDetails(error, { expectsRoom });
+      return withComingSpace(withDetails(error, { expectsRoom }), this.#parts.stripes.uploads.comingSpace);
     } catch (diskFailure) {
       return diskFailure;
     }

@@ -2,11 +2,13 @@
  * Sends one chunk to the N replicas of its partition, all at once. The chunk is durable when W of them (in each replica set, P10)
  * have confirmed it. The other copies continue until they are done, or until their buffer is needed.
  */
+
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, ERRORS, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { withComingSpace } from "../../core/cluster/capacity/coming-space.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { CHUNK_STALL_MS, CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -53,6 +55,8 @@ export class ChunkPut {
   #isDurable = false;
   /** Whether a replica has said that it is making room, which takes longer than other failures last. */
   #awaitsRoom = false;
+  /** What a full replica has said about the space that erasure coding will free. */
+  #comingSpace: string | undefined;
   #resolve: () => void = () => {};
   #reject: (error: unknown) => void = () => {};
   #end: (clean: boolean) => void = () => {};
@@ -161,6 +165,7 @@ export class ChunkPut {
     if (code === undefined) throw error;
     this.#tally.no(node, messageOf(error), code);
     this.#awaitsRoom ||= detailsOf(error, "OVERLOADED").isFreeing === true;
+    this.#comingSpace ??= detailsOf(error, "STORAGE_FULL").comingSpace;
     this.#startHeldBack();
     const retryable = code === "CORRUPT" || (code !== "STORAGE_FULL" && ERRORS[code].retry !== "never");
     return retryable && this.#wanted();
@@ -174,7 +179,7 @@ export class ChunkPut {
   #copyEnded(node: NodeNumber): void {
     this.#underWay.delete(node);
     if (this.#underWay.size > 0) return;
-    if (!this.#isDurable) this.#reject(this.#tally.unavailable(this.#put.what));
+    if (!this.#isDurable) this.#reject(withComingSpace(this.#tally.unavailable(this.#put.what), this.#comingSpace));
     this.#end(!this.#abort.signal.aborted);
   }
 }

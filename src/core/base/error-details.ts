@@ -58,11 +58,12 @@ const BY_CODE = {
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
   // `isKnown`: the DataNode has recorded the damage, and goes on serving what is intact.
   DATA_DIR_UNUSABLE: { isKnown: "boolean", sqlite: "string", damaged: "boolean" },
-  // `isFreeing`: the DataNode is purging deleted data to make room (P60).
+  // `isFreeing`: the DataNode is making room by purging deleted data (P60), or by encoding.
   OVERLOADED: { isFreeing: "boolean" },
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk
   // may return. Servers up to 0.6.0 do not say.
-  STORAGE_FULL: { expectsRoom: "boolean" },
+  // `comingSpace`: advice for the user, if erasure coding will free space on the disk.
+  STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string" },
   CLIENT_TOO_OLD: { clusterId: "string" },
   NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
   NOT_ALLOWED: S3_REFUSAL,

@@ -2,6 +2,7 @@
 import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
+import { formatComingSpace } from "../cluster/capacity/coming-space.ts";
 import {
   DOWN_NODE_LIMIT,
   DROP_COPIES_AFTER_MS,
@@ -34,6 +35,12 @@ function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageSchem
 export function formatDropTime({ dropCopiesAfterMs }: StorageScheme): string {
   const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
   return `copies are dropped ${time} their shards are complete`;
+}
+
+/** Says how much space the copies that wait for their time will free. Empty if there are none. */
+export function formatWaitingCopies(scheme: StorageScheme, storage: StorageStatus | null | undefined): readonly string[] {
+  if (!storage?.droppingBytes || scheme.dropCopiesAfterMs === 0) return [];
+  return [formatComingSpace(scheme, `${formatSize(storage.droppingBytes)} of copies`)];
 }
 
 /** What an operator should know before the change. `n`: the number of replicas. */

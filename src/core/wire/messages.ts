@@ -825,7 +825,7 @@ export interface Vouch {
    * the space that it keeps for clients.
    */
   readonly repairBytes?: number;
-  /** The shards will replace whole copies, so they may take half of that space. */
+  /** The shards will replace whole copies, so they may borrow that space. */
   readonly encoding?: boolean;
   /** Nobody has asked for this work, and it is not urgent. So the shards must not cause automatic purging. */
   readonly sparesTrash?: boolean;
@@ -863,6 +863,8 @@ export interface Recheck {
   readonly shards: readonly string[];
   /** to a replica with a writer's stripe of these chunks: the sender has a copy (P58) */
   readonly copies?: readonly string[];
+  /** to a replica: the sender has stored the shards of these chunks (P40) */
+  readonly encoded?: readonly string[];
 }
 
 /**
@@ -1487,6 +1489,8 @@ export interface StorageReport {
   readonly uncheckedBytes?: number;
   /** of `unreadable`, how many have k shards on DataNodes that the map does not list as down */
   readonly unanswered?: number;
+  /** of waiting_bytes, copies whose shards are complete, and that only wait for their time (P41) */
+  readonly droppingBytes?: number;
 }
 
 /**
@@ -1523,6 +1527,8 @@ export interface StorageStatus {
   readonly uncheckedBytes?: number;
   /** as in StorageReport */
   readonly unanswered?: number;
+  /** as in StorageReport, but on all disks that are up */
+  readonly droppingBytes?: number;
 }
 
 /** A SuperNode of the cluster. Like a DataNode, it is identified by its disk. */

@@ -38,6 +38,7 @@ export class BadCopies {
   /** Counts how often a repair was given up, or taken up again. */
   changes = 0;
   #onNeeded: (chunk: ChunkId) => void = () => undefined;
+  #onReplaced: (chunk: ChunkId) => void = () => undefined;
 
   constructor(parts: BadCopiesParts) {
     this.#parts = parts;
@@ -46,6 +47,11 @@ export class BadCopies {
   /** `run` is called when a copy that is needed here has to be replaced. */
   onNeeded(run: (chunk: ChunkId) => void): void {
     this.#onNeeded = run;
+  }
+
+  /** `run` is called when a bad copy has been replaced, or has proved intact. */
+  onReplaced(run: (chunk: ChunkId) => void): void {
+    this.#onReplaced = run;
   }
 
   /** Resumes the repair of the copies that were quarantined before this process started, and have not been replaced. */
@@ -138,9 +144,11 @@ export class BadCopies {
   /** Call this when a good copy has been stored for the files that own these rows. */
   replaced(chunk: ChunkId, rows: readonly ChunkRow[]): void {
     for (const row of rows) this.#parts.copyFaults.repaired(faultOf(row));
+    const wasBad = this.has(chunk);
     this.#forget(chunk);
     this.#setGivenUp(chunk, false);
     this.#parts.checks.note(chunk);
+    if (wasBad) this.#onReplaced(chunk);
   }
 
   #forget(chunk: ChunkId): void {

@@ -39,8 +39,6 @@ export class StripeRecords {
   readonly #changes = new Map<ChunkId, number>();
   /** The partitions that this node is joining with a map that is not adopted yet. */
   #joining: ReadonlySet<number> = new Set();
-  /** Counts the writes of stripe records, so that the stripe keeper can detect changes. */
-  writes = 0;
 
   constructor(parts: StripeRecordsParts) {
     this.#parts = parts;
@@ -80,7 +78,6 @@ export class StripeRecords {
       isWritten = !attempt.isVoid;
       return isWritten ? writes : {};
     });
-    if (isWritten) this.writes += 1;
     return isWritten;
   }
 
@@ -102,7 +99,6 @@ export class StripeRecords {
         if (others === 0) this.#changes.delete(chunk);
         else this.#changes.set(chunk, others);
       }
-      this.writes += before.length;
       for (const { chunk, stripe } of before) this.#release(chunk, stripe);
     }
   }

@@ -83,6 +83,11 @@ export class Alarms {
     if (this.diskFull) throw new QdfsError("STORAGE_FULL", this.#refusal);
   }
 
+  /** Whether the disk is full because it has too few free bytes. */
+  get lacksBytes(): boolean {
+    return this.diskFull && this.#refusal === NO_ROOM;
+  }
+
   /** Whether the disk is full only because it has too few free inodes. */
   get lacksInodes(): boolean {
     return this.#lacksInodes;

@@ -6,10 +6,10 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
-import { inodeGoalOf } from "../../core/base/inodes.ts";
+import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
+import { ENCODING_FREE_BYTES_MIN, encodingRoomBytes, type PendingCopies } from "../../core/cluster/capacity/coming-space.ts";
 import {
   bytesBeforePurging,
-  ENCODING_HEADROOM,
   formatHeadroom,
   REPAIR_HEADROOM,
   REPAIR_MARGINS,
@@ -40,6 +40,7 @@ export interface RepairSpaceParts {
   readonly maps: { readonly map: ClusterMap; readonly self: NodeNumber };
   readonly heartbeats: { readonly areMovesRequested: boolean };
   readonly alarms: Alarms;
+  readonly pendingCopies: () => PendingCopies;
 }
 
 export class RepairSpace {
@@ -65,6 +66,12 @@ export class RepairSpace {
   /** Whether writes of any kind wait for space. */
   get isWaiting(): boolean {
     return this.isExhausted || this.#postponed !== undefined;
+  }
+
+  /** Whether a shard from another DataNode, which has reserved its space, may be stored although the disk is full. */
+  get lendsKeptSpace(): boolean {
+    const { alarms, files } = this.#parts;
+    return alarms.lacksBytes && files.freeBytes() > ENCODING_FREE_BYTES_MIN && files.inodes().free >= FREE_INODES_MIN;
   }
 
   /** The kind of write by which this node gets a copy of a chunk that it lacks. */
@@ -94,6 +101,7 @@ export class RepairSpace {
    */
   reserve(sizeBytes: number, kind: WriteKind): void {
     if (sizeBytes === 0) return;
+    if (kind === "encoding" && !this.lendsKeptSpace) this.#parts.alarms.requireRoom();
     this.#spareBytes ??= this.#measure();
     if (kind === "sparing-trash" && !this.#sparesTrash(sizeBytes)) throw this.#postpone(sizeBytes);
     if (sizeBytes <= this.#spareBytes || sizeBytes <= this.#spareBytes + this.#extraBytes(kind)) {
@@ -160,13 +168,16 @@ export class RepairSpace {
     return `${maps.map.policy.autoPurge} ${heartbeats.areMovesRequested} ${maps.map.nodes.map(standingOf)}`;
   }
 
-  /** Inline bytes may also use the free pages of the database, and encoding may use part of the headroom. */
+  /** Inline bytes may also use the free pages of the database, and encoding may use the headroom. */
   #extraBytes(kind: WriteKind): number {
     if (kind === "inline") return this.#parts.store.reusableBytes();
-    return kind === "encoding" ? this.#measure(ENCODING_HEADROOM) - this.#measure() : 0;
+    if (kind !== "encoding") return 0;
+    const { maps, pendingCopies } = this.#parts;
+    const usage = diskUsageOf(this.#parts);
+    return encodingRoomBytes(maps.map, maps.self, usage, pendingCopies()) - spareBytes(usage, REPAIR_HEADROOM);
   }
 
-  #measure(headroom = REPAIR_HEADROOM): number {
-    return spareBytes(diskUsageOf(this.#parts), headroom) - this.#writingBytes;
+  #measure(): number {
+    return spareBytes(diskUsageOf(this.#parts), REPAIR_HEADROOM) - this.#writingBytes;
   }
 }

@@ -65,6 +65,7 @@ export class Replica {
   readonly #trimmer: VersionTrimmer;
   readonly #watchers = new Set<() => void>();
   readonly #chunkWatchers: ((rows: NodeWrites["chunks"]) => void)[] = [];
+  #beforeCommit: (writes: NodeWrites) => (() => void) | undefined = () => undefined;
   #scheduled = false;
   #running: Promise<void> = Promise.resolve();
   readonly #onFatal: (error: unknown) => void;
@@ -183,6 +184,11 @@ export class Replica {
     this.#chunkWatchers.push(run);
   }
 
+  /** Calls `before` ahead of each commit, and its result as soon as that commit has succeeded. Both may read the store. */
+  aroundCommits(before: (writes: NodeWrites) => (() => void) | undefined): void {
+    this.#beforeCommit = before;
+  }
+
   /** Resolves when everything submitted so far is committed and answered, hints included. */
   async flush(): Promise<void> {
     await this.write({});
@@ -280,6 +286,7 @@ export class Replica {
       for (const { entry, answer } of batch.waiting) entry.reply(answer);
       return;
     }
+    const afterCommit = this.#beforeCommit(writes);
     this.#committing = batch;
     const startMs = this.#runtime.clock.monotonicMs();
     const spans = commitSpans(this.#runtime.tracer, batch);
@@ -303,6 +310,7 @@ export class Replica {
     if (tookMs >= SLOW_COMMIT_MS)
       this.#runtime.log.warn("a commit was slow", { tookMs: Math.round(tookMs), operations: batch.operations });
     this.commitSizes.observe(batch.waiting.length);
+    afterCommit?.();
     this.#committed(batch, writes);
     for (const run of this.#betweenCommits.splice(0)) run();
   }

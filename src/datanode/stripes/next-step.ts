@@ -12,6 +12,11 @@ import { NO_HOLDER } from "../../core/wire/stripe.ts";
 export const STEPS = ["rebuild", "drop-copy", "move", "check", "code", "restore-copy"] as const;
 export type Step = (typeof STEPS)[number];
 
+/** Whether the step waits for a while, because a new chunk may soon be deleted. */
+export function isDelayed(step: Step): boolean {
+  return step === "code" || step === "check";
+}
+
 export interface ChunkState {
   readonly map: ClusterMap;
   readonly self: NodeNumber;
@@ -48,7 +53,8 @@ export function nextStep(
   if (row === undefined) {
     // Holders with an older map do not ask a joining replica before they delete a shard (P42).
     if (roleForChunk(map, self, chunk) === "joining") return undefined;
-    const holders = wanted.length === 0 ? [NO_HOLDER] : wanted.filter((node) => !takesShards(node));
+    // A full holder is asked, too. It decides itself whether it takes shards that will free space (health/repair-space.ts).
+    const holders = wanted.length === 0 ? [NO_HOLDER] : wanted.filter((node) => !isUp(node));
     // Once direct shards have been used, every replica has to say that it has no writer's stripe (P58).
     const silent = map.storage?.directShards === undefined ? [] : replicas().filter((node) => !isUp(node));
     return { step: "code", places: [...wanted.keys()], waitsFor: [...new Set([...holders, ...silent])], waitMs: 0 };

@@ -113,7 +113,7 @@ export class ShardStore {
       throw new QdfsError("BAD_REQUEST", `shard ${shard} is damaged, and only a replica may replace it`);
     if (!shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunkOfShard(shard))).includes(maps.self))
       throw staleError(`${nodeName(maps.self)} is not a holder of the shards of ${chunkOfShard(shard)}`, maps.map, false);
-    alarms.requireRoom();
+    if (isWriters || !this.#parts.repairSpace.lendsKeptSpace) alarms.requireRoom();
     return { ...receipt, sizeBytes: await this.#change([shard], this.#write(shard, body)) };
   }
 

@@ -113,8 +113,7 @@ export class StripeSteps {
       wanted,
       [...shards.keys()],
       async (place) => shards[place],
-      // Copies that are dropped at once free more than their shards take, so then no space has to be kept.
-      code.dropCopiesAfterMs > 0 ? { repairBytes: shardBytesOf(stripe), encoding: true } : undefined,
+      { repairBytes: shardBytesOf(stripe), encoding: true },
     );
     if (vouching.size < shards.length) throw failure;
     await this.#record(attempt, { ...stripe, holders: wanted }, true);
@@ -234,11 +233,16 @@ export class StripeSteps {
       if (stored === undefined) throw noAnswerError(node);
       if (Buffer.compare(stored, bytes) !== 0) throw wrongShard(shard);
     };
+    const questions: Promise<unknown>[] = [];
     const supply = async (place: number): Promise<void> => {
       const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
       try {
         // The old holder deletes its shard after a move, so one that the new holder has already must be intact (P65).
-        const [answer] = await holders.vouch(node, [shard], holders.isUp(stripe.holders[place] ?? NO_HOLDER), space);
+        const question = holders.vouch(node, [shard], holders.isUp(stripe.holders[place] ?? NO_HOLDER), space);
+        questions.push(question);
+        const [answer] = await question;
+        // A part of a new stripe frees nothing, so no shard is sent if any holder has no room.
+        if (space?.encoding) await Promise.all(questions);
         const needsBytes = answer === "missing" || (answer === "held" && isWritersStripe(stripe));
         const bytes = needsBytes && holders.exists(node) ? await shardOf(place) : undefined;
         if (bytes !== undefined && isWritersStripe(stripe)) await supplyWriters(node, shard, bytes, answer === "held");

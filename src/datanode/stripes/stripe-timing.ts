@@ -9,8 +9,12 @@ export interface StripeTiming {
   readonly transferBusyMs: number;
   /** How long the other replicas wait, so that the first replica alone sends the shards. */
   readonly headStartMs: number;
-  /** The stripe keeper works for at least this long between two surveys of all chunks. */
-  readonly workMsMin: number;
+  /** The stripe keeper alternates between scanning the index and working in slices of this length. */
+  readonly sliceMs: number;
+  /** While nothing changes, it works or rests for up to this long before it chooses its tasks again. */
+  readonly workMsMax: number;
+  /** The interval between two surveys of all chunks, while the map and the states of the nodes stay the same. */
+  readonly surveyIntervalMs: number;
   /** The bounds of the exponential backoff after a failed step of the stripe keeper. */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
@@ -31,7 +35,9 @@ export function stripeTiming(speed = 1): StripeTiming {
     busyEncodeDelayMs: 60_000 / speed,
     transferBusyMs: 2_000 / speed,
     headStartMs: 3_000 / speed,
-    workMsMin: 10_000 / speed,
+    sliceMs: 1_000 / speed,
+    workMsMax: 10_000 / speed,
+    surveyIntervalMs: 86_400_000 / speed,
     retryMsMin: 1_000 / speed,
     retryMsMax: 60_000 / speed,
     auditIntervalMs: 3_600_000 / speed,

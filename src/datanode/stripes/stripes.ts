@@ -5,6 +5,7 @@
  */
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
+import type { PendingCopies } from "../../core/cluster/capacity/coming-space.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import type { BulkHandler } from "../../core/ports.ts";
@@ -18,6 +19,7 @@ import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
 import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
 import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
 import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
+import { UploadGate } from "./upload-gate.ts";
 import { WriterStripes } from "./writer-stripes.ts";
 
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
@@ -32,6 +34,7 @@ export class Stripes {
   readonly steps: StripeSteps;
   readonly writers: WriterStripes;
   readonly audit: StripeAudit;
+  readonly uploads: UploadGate;
   readonly #collector: ShardCollector;
   readonly #keeper: StripeKeeper;
   /** The handler of HTTP transfers. It passes each request to the chunk store or the shard store, depending on the name. */
@@ -54,9 +57,16 @@ export class Stripes {
     this.audit = new StripeAudit({ ...parts, stripeSteps });
     this.#collector = new ShardCollector({ ...parts, shards });
     this.#keeper = new StripeKeeper({ ...parts, stripeSteps, hasTransfers });
+    this.uploads = new UploadGate({ ...parts, keeper: this.#keeper });
     this.bulk = {
-      putChunk: (name, owner, body, checksum) =>
-        isShardName(name) ? shards.put(name, body, owner !== "") : chunks.putChunk(name, owner, body, checksum),
+      putChunk: (name, owner, body, checksum) => {
+        const isShard = isShardName(name);
+        if (isShard && owner === "") return shards.put(name, body);
+        return this.uploads.admit(
+          () => (isShard ? shards.put(name, body, true) : chunks.putChunk(name, owner, body, checksum)),
+          () => (isShard ? parts.store.shardBytes(name) !== undefined : chunks.held(name).length > 0),
+        );
+      },
       openChunk: async (name) => await (isShardName(name) ? shards.open(name) : chunks.openChunk(name)),
       reportChunk: async (name) => {
         if (isShardName(name)) return await shards.report(name);
@@ -101,7 +111,8 @@ export class Stripes {
     this.#keeper.retryNow();
   }
 
-  recheck({ chunks, shards, copies = [] }: Recheck): void {
+  recheck({ chunks, shards, copies = [], encoded = [] }: Recheck): void {
+    this.#keeper.follow(encoded);
     for (const chunk of copies) this.#keeper.worker.track(this.writers.checkAgain(chunk));
     this.audit.hint(chunks);
     this.#collector.hint(shards);
@@ -130,7 +141,11 @@ export class Stripes {
     return this.#parts.stripeRecords.of(chunk)?.stripe.holders.includes(NO_HOLDER) ?? false;
   }
 
-  /** Whether the last scan of all chunks found one that cannot be read, because too few of its shards are reachable. */
+  get pendingCopies(): PendingCopies {
+    return this.#keeper.survey ?? { waitingBytes: 0, droppingBytes: 0 };
+  }
+
+  /** Whether this replica has a chunk that cannot be read, because too few of its shards are reachable. */
   get lacksShards(): boolean {
     return (this.#keeper.survey?.unreadable ?? 0) > 0;
   }
@@ -146,6 +161,7 @@ export class Stripes {
     return {
       copyBytes: survey?.copyBytes ?? 0,
       waitingBytes: survey?.waitingBytes ?? 0,
+      droppingBytes: survey?.droppingBytes ?? 0,
       codedBytes: survey?.codedBytes ?? 0,
       restoringBytes: survey?.restoringBytes ?? 0,
       uncheckedBytes: survey?.uncheckedBytes ?? 0,

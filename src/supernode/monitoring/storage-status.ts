@@ -39,6 +39,7 @@ export function storageStatus(map: ClusterMap, heard: HeartbeatLookup, nowMs: nu
     shardBytes: onDisks("shardBytes"),
     codedBytes: once(({ codedBytes }) => codedBytes),
     waitingBytes: once(({ waitingBytes }) => waitingBytes),
+    droppingBytes: reports.reduce((sum, { droppingBytes = 0 }) => sum + droppingBytes, 0),
     restoringBytes: once(({ restoringBytes }) => restoringBytes),
     uncheckedBytes: once(({ uncheckedBytes = 0 }) => uncheckedBytes),
     spares: Array.from({ length: levels }, (_, level) => once(({ spares }) => spares[level] ?? 0)),

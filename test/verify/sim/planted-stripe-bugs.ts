@@ -202,7 +202,7 @@ export const STRIPE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "weakest-stripes-wait",
     wrong: "stripes are rebuilt in any order (P43)",
-    edits: [editIn("datanode/stripes/stripe-keeper")("isUrgent ? spare - 100 :", "isUrgent ? -100 :")],
+    edits: [editIn("datanode/stripes/stripe-planner")("isUrgent ? spare - 100 :", "isUrgent ? -100 :")],
     test: "test/datanode/stripes/stripes.test.ts",
   },
   {

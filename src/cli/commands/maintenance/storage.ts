@@ -14,6 +14,7 @@ import {
   formatScheme,
   formatStoragePlan,
   formatStorageStatus,
+  formatWaitingCopies,
   schemeRow,
 } from "../../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
@@ -66,6 +67,7 @@ class StorageShowCommand extends ClientCommand {
       ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),
+      ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout),
       ...(fitting && (layout === undefined || sharesDisks)
         ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
@@ -73,7 +75,7 @@ class StorageShowCommand extends ClientCommand {
     ];
     const fields = {
       settled: isSettled(status),
-      status: status.storage ? { uncheckedBytes: 0, ...status.storage } : null,
+      status: status.storage ? { uncheckedBytes: 0, droppingBytes: 0, ...status.storage } : null,
       layout: layout ?? null,
       fits: fitting ? formatCode(fitting) : null,
     };

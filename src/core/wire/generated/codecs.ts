@@ -1633,13 +1633,14 @@ function writeNeeded(w: DirectWriter, m: Message): void {
   if (m.unsure != null) w.uint32(16).bool(m.unsure);
 }
 function readRecheck(r: StrictReader, outer: number): Message {
-  const m: Message = { chunks: [], shards: [], copies: [] };
+  const m: Message = { chunks: [], shards: [], copies: [], encoded: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.chunks.push(r.string()); break;
       case 18: m.shards.push(r.string()); break;
       case 26: m.copies.push(r.string()); break;
+      case 34: m.encoded.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1650,6 +1651,7 @@ function writeRecheck(w: DirectWriter, m: Message): void {
   if (m.chunks != null) for (const value of m.chunks) w.uint32(10).string(value);
   if (m.shards != null) for (const value of m.shards) w.uint32(18).string(value);
   if (m.copies != null) for (const value of m.copies) w.uint32(26).string(value);
+  if (m.encoded != null) for (const value of m.encoded) w.uint32(34).string(value);
 }
 function readReadBlocks(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0, checksumsOnly: false };
@@ -2718,7 +2720,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.directShards != null) w.uint32(64).bool(m.directShards);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
-  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0 };
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2740,6 +2742,7 @@ function readStorageReport(r: StrictReader, outer: number): Message {
       case 128: m.collecting = r.bool(); break;
       case 136: m.uncheckedBytes = r.uint64(); break;
       case 160: m.unanswered = r.uint64(); break;
+      case 168: m.droppingBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2765,9 +2768,10 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.collecting != null) w.uint32(128).bool(m.collecting);
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
   if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
+  if (m.droppingBytes != null) w.uint32(168).uint64(m.droppingBytes);
 }
 function readStorageStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0, unanswered: 0 };
+  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2789,6 +2793,7 @@ function readStorageStatus(r: StrictReader, outer: number): Message {
       case 128: m.ageMs = r.uint64(); break;
       case 136: m.uncheckedBytes = r.uint64(); break;
       case 160: m.unanswered = r.uint64(); break;
+      case 168: m.droppingBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2814,6 +2819,7 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
   if (m.ageMs != null) w.uint32(128).uint64(m.ageMs);
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
   if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
+  if (m.droppingBytes != null) w.uint32(168).uint64(m.droppingBytes);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };

@@ -1,0 +1,84 @@
+/**
+ * Admits clients' chunks and shards to a disk that is nearly full. The periodic check of the disk is too slow for a fast upload,
+ * which would take the space that the store needs to encode its way out. A writer waits while encoding is freeing space. If the
+ * space comes only after the waiting period (P41), the writer is refused, and is told so.
+ */
+
+import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { codeFreesSpace, formatComingSpace } from "../../core/cluster/capacity/coming-space.ts";
+import type { ChunkFiles } from "../../core/datanode-ports.ts";
+import { FREE_BYTES_MIN } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { NO_ROOM } from "../health/alarms.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { StripeKeeper } from "./stripe-keeper.ts";
+
+/** Writers wait for encoding if the waiting period is shorter than this, and a copy was dropped within this time. */
+const PATIENCE_MS = 15_000;
+
+export interface UploadGateParts {
+  readonly runtime: Runtime;
+  readonly files: ChunkFiles;
+  readonly maps: AdoptedMap;
+  readonly keeper: StripeKeeper;
+}
+
+export class UploadGate {
+  readonly #parts: UploadGateParts;
+  #inFlight = 0;
+  /** Since when writers have waited for encoding, monotonic. */
+  #waitingSinceMs: number | undefined;
+
+  constructor(parts: UploadGateParts) {
+    this.#parts = parts;
+  }
+
+  /** The advice for a refused writer. Undefined unless encoding will free space on this disk. */
+  get comingSpace(): string | undefined {
+    const { map, self } = this.#parts.maps;
+    const { survey, waitsFor } = this.#parts.keeper;
+    if (!map.storage || !survey?.waitingBytes || !codeFreesSpace(map, self)) return undefined;
+    if (survey.droppingBytes > 0 && map.storage.dropCopiesAfterMs > 0)
+      return formatComingSpace(map.storage, "the copies of encoded files");
+    return waitsFor === ""
+      ? "space is coming: large files are being encoded, and `qdfs storage` shows the progress"
+      : "encoding would free space, and `qdfs storage` shows what it waits for";
+  }
+
+  /**
+   * Runs the write of a chunk or shard. One that `isStored` already needs no space.
+   * @throws QdfsError STORAGE_FULL; OVERLOADED: the writer should try again; and what `write` throws
+   */
+  async admit<Result>(write: () => Promise<Result>, isStored: () => boolean): Promise<Result> {
+    const { files, maps } = this.#parts;
+    const freeBytes = files.freeBytes();
+    if (freeBytes < FREE_BYTES_MIN) {
+      if (!isStored()) throw this.#refusal(new QdfsError("STORAGE_FULL", NO_ROOM));
+    } else if (freeBytes - this.#inFlight * maps.map.policy.chunkSizeBytes < 0.75 * FREE_BYTES_MIN) {
+      throw new QdfsError("OVERLOADED", "the disk is nearly full, so it takes only a few chunks at a time");
+    }
+    this.#inFlight += 1;
+    try {
+      const result = await write();
+      this.#waitingSinceMs = undefined;
+      return result;
+    } catch (error) {
+      throw codeOf(error) === "STORAGE_FULL" ? this.#refusal(error) : error;
+    } finally {
+      this.#inFlight -= 1;
+    }
+  }
+
+  #refusal(error: unknown): unknown {
+    const { keeper, maps, runtime } = this.#parts;
+    const { comingSpace } = this;
+    if (comingSpace === undefined) return error;
+    if ((maps.map.storage?.dropCopiesAfterMs ?? 0) < PATIENCE_MS) {
+      const nowMs = runtime.clock.monotonicMs();
+      this.#waitingSinceMs ??= nowMs;
+      if (nowMs - Math.max(this.#waitingSinceMs, keeper.droppedAtMs) < PATIENCE_MS)
+        return new QdfsError("OVERLOADED", "the disk is full until more files are encoded", { isFreeing: true });
+    }
+    return withDetails(error, { comingSpace });
+  }
+}

@@ -1,0 +1,137 @@
+/** An erasure code gives its space: a full store encodes its way out, and writes cause no survey of the index. */
+import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import type { Client } from "../../../src/client/client.ts";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { ENCODING_FREE_BYTES_MIN, encodingRoomBytes } from "../../../src/core/cluster/capacity/coming-space.ts";
+import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
+import { isShardName } from "../../../src/core/wire/stripe.ts";
+import { stripeTiming } from "../../../src/datanode/stripes/stripe-timing.ts";
+import { someBytes } from "../../client/fakes.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+
+const CHUNK_BYTES = 4096;
+const CHUNKS = 120;
+const BYTES = someBytes(CHUNKS * CHUNK_BYTES, 1);
+let cluster: MemoryCluster;
+let client: Client;
+beforeAll(() => warmUpChecksums(8));
+afterEach(() => expect(cluster.fatal).toEqual([]));
+
+const disks = () => cluster.map.nodes.map(({ number }) => cluster.disk(number).files);
+const names = () => disks().flatMap((files) => files.names());
+const copies = () => names().filter((name) => !isShardName(name)).length;
+const shards = () => names().filter(isShardName).length;
+const put = (path: string, sizeBytes: number) => cluster.until(client.put(path, someBytes(sizeBytes, 2)));
+const refusalOf = (sizeBytes: number) => put("/refused", sizeBytes).catch((error) => error);
+const storage = async () => (await cluster.until(client.status())).storage;
+const setCode = (dropCopiesAfterMs: number, k = 4, m = 2) =>
+  cluster.until(client.setStorage({ k, m, dropCopiesAfterMs, acceptRisk: true }));
+
+async function start(nodes: number) {
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes });
+  client = await cluster.client();
+  await cluster.until(client.put("/f", BYTES));
+  cluster.runtime.advance(1_000);
+}
+
+function leaveFree(freeBytes: number, some = disks()) {
+  for (const files of some) files.bytesMax -= files.freeBytes() - freeBytes;
+}
+
+async function startFull() {
+  await start(6);
+  leaveFree(FREE_BYTES_MIN - 1);
+  cluster.runtime.advance(3_000);
+  expect(cluster.map.nodes.every(({ full }) => full)).toBe(true);
+}
+
+test("a full store encodes its way out, keeps every copy for the waiting period, and says that space is coming", async () => {
+  await startFull();
+  expect((await refusalOf(CHUNK_BYTES)).message).not.toContain("space is coming");
+  await setCode(25_000);
+  const dueMs = cluster.runtime.clock.monotonicMs() + 25_000;
+  cluster.runtime.advance(10_000);
+  expect((await storage()).droppingBytes).toBeGreaterThan(0);
+  for (const sizeBytes of [2 * CHUNK_BYTES, 100]) {
+    const { code, message } = await refusalOf(sizeBytes);
+    expect(code).toBe("STORAGE_FULL");
+    expect(message).toMatch(/space is coming: .* within 25\.0 s.*`qdfs storage set 4\+2 --drop-copies-after 0s`.*snapshots/);
+  }
+  cluster.runtime.advance(dueMs - cluster.runtime.clock.monotonicMs());
+  expect(copies()).toBe(3 * CHUNKS);
+  cluster.runtime.advance(8_000);
+  expect(copies()).toBeLessThan(3 * CHUNKS);
+  await setCode(0);
+  cluster.runtime.advance(12_000);
+  expect([copies(), shards()]).toEqual([0, 6 * CHUNKS]);
+  await put("/new", 10 * CHUNK_BYTES);
+  expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+});
+
+test("without a waiting period, an upload to a full store waits for encoding", async () => {
+  await startFull();
+  await setCode(0);
+  cluster.runtime.advance(1_000);
+  expect((await put("/new", 80 * CHUNK_BYTES)).path).toBe("/new");
+});
+
+test("a holder without any room leaves no shards on the other disks, and is named", async () => {
+  await startFull();
+  leaveFree(ENCODING_FREE_BYTES_MIN, disks().slice(0, 1));
+  await setCode(0);
+  cluster.runtime.advance(10_000);
+  expect(shards()).toBe(0);
+  expect((await storage()).waitsFor).toEqual(["dn-1 has no room for more shards"]);
+  expect(await refusalOf(2 * CHUNK_BYTES)).toMatchObject({
+    code: "STORAGE_FULL",
+    message: expect.stringContaining("what it waits for"),
+  });
+});
+
+test("a fast upload stops at the space that a disk keeps free, before the next periodic check", async () => {
+  await start(3);
+  leaveFree(FREE_BYTES_MIN - 1);
+  expect((await refusalOf(2 * CHUNK_BYTES)).code).toBe("STORAGE_FULL");
+  expect(copies()).toBe(3 * CHUNKS);
+});
+
+test("a full disk lends space only if its own copies will repay it", async () => {
+  await start(6);
+  await setCode(60_000);
+  const usage = { usedBytes: 10_000 * MIB, freeBytes: FREE_BYTES_MIN };
+  const room = (map, waitingMib: number, droppingMib: number) =>
+    Math.max(0, encodingRoomBytes(map, 1, usage, { waitingBytes: waitingMib * MIB, droppingBytes: droppingMib * MIB })) / MIB;
+  const { map } = cluster;
+  const withFewCopies = { ...map, partitions: map.partitions.slice(0, 1) };
+  expect([room(map, 900, 0), room(map, 4, 0), room(map, 900, 100), room(withFewCopies, 900, 0)]).toEqual([48, 4, 0, 0]);
+});
+
+test("a put reads fewer than 100 rows of a DataNode's chunks and stripes until it is encoded, and the figures stay exact", async () => {
+  await start(3);
+  await setCode(5_000, 2, 1);
+  const { store, node } = cluster.member(1);
+  // Unlike the real store, the one in memory reads its rows for this total.
+  spyOn(store, "copyBytes").mockReturnValue(0);
+  cluster.runtime.advance(45_000); // the first scrub and the first comparison of the replicas are over by then
+  const reads = ["chunksAfter", "rowsOfChunk", "stripeOf", "stripesAfter"].map((name) => spyOn(store, name));
+  await put("/new", CHUNK_BYTES);
+  cluster.runtime.advance(12_000);
+  expect(reads.flatMap(({ mock }) => mock.results.flatMap(({ value }) => value ?? [])).length).toBeWithin(1, 100);
+  expect(copies()).toBe(0);
+  const codedBytes = (CHUNKS + 1) * CHUNK_BYTES;
+  expect(node.stripes.report()).toMatchObject({
+    codedBytes,
+    copyBytes: 0,
+    waitingBytes: 0,
+    spares: [0, CHUNKS + 1],
+    stale: false,
+  });
+});
+
+test("the other replicas encode a chunk right after the first one, so that its shards free three copies", async () => {
+  await start(3);
+  await setCode(0, 2, 1);
+  const { encodeDelayMs, headStartMs } = stripeTiming();
+  cluster.runtime.advance(encodeDelayMs + headStartMs - 1);
+  expect(copies()).toBe(0);
+});
