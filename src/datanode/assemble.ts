@@ -197,7 +197,7 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
   const holders = new Holders(below);
   const stripeRecords = new StripeRecords({ ...below, holders });
   const buffers = new ChunkBuffers(below.runtime.clock);
-  const repairSpace: RepairSpace = new RepairSpace({ ...below, alarms, pendingCopies: () => stripes.pendingCopies });
+  const repairSpace = new RepairSpace({ ...below, alarms });
   const base = { ...below, ...health, repairSpace, clientLoad, workers, holders, stripeRecords, buffers };
   const chunks = new ChunkStore(base);
   const stripes = new Stripes({ ...base, chunks, stripeTiming: stripeTiming(below.stripesSpeed) });

@@ -40,7 +40,6 @@ export interface RepairSpaceParts {
   readonly maps: { readonly map: ClusterMap; readonly self: NodeNumber };
   readonly heartbeats: { readonly areMovesRequested: boolean };
   readonly alarms: Alarms;
-  readonly pendingCopies: () => PendingCopies;
 }
 
 export class RepairSpace {
@@ -53,9 +52,15 @@ export class RepairSpace {
   #refusedBytes = 0;
   /** The last write that was refused for the sake of the trash. */
   #postponed: { readonly sizeBytes: number; readonly atMs: number; readonly situation: string } | undefined;
+  #pendingCopies: () => PendingCopies | undefined = () => undefined;
 
   constructor(parts: RepairSpaceParts) {
     this.#parts = parts;
+  }
+
+  /** `read` returns the copies that shards will replace, once they have been counted. They repay what encoding borrows. */
+  watchPendingCopies(read: () => PendingCopies | undefined): void {
+    this.#pendingCopies = read;
   }
 
   /** Whether a write was refused, and still does not fit. Callers need not fetch further chunks meanwhile. */
@@ -172,9 +177,10 @@ export class RepairSpace {
   #extraBytes(kind: WriteKind): number {
     if (kind === "inline") return this.#parts.store.reusableBytes();
     if (kind !== "encoding") return 0;
-    const { maps, pendingCopies } = this.#parts;
+    const { maps } = this.#parts;
+    const pending = this.#pendingCopies() ?? { waitingBytes: 0, droppingBytes: 0 };
     const usage = diskUsageOf(this.#parts);
-    return encodingRoomBytes(maps.map, maps.self, usage, pendingCopies()) - spareBytes(usage, REPAIR_HEADROOM);
+    return encodingRoomBytes(maps.map, maps.self, usage, pending) - spareBytes(usage, REPAIR_HEADROOM);
   }
 
   #measure(): number {

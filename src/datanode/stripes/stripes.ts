@@ -5,7 +5,6 @@
  */
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
-import type { PendingCopies } from "../../core/cluster/capacity/coming-space.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import type { BulkHandler } from "../../core/ports.ts";
@@ -57,6 +56,7 @@ export class Stripes {
     this.audit = new StripeAudit({ ...parts, stripeSteps });
     this.#collector = new ShardCollector({ ...parts, shards });
     this.#keeper = new StripeKeeper({ ...parts, stripeSteps, hasTransfers });
+    parts.repairSpace.watchPendingCopies(() => this.#keeper.survey);
     this.uploads = new UploadGate({ ...parts, keeper: this.#keeper });
     this.bulk = {
       putChunk: (name, owner, body, checksum) => {
@@ -139,10 +139,6 @@ export class Stripes {
 
   #lacksShards(chunk: ChunkId): boolean {
     return this.#parts.stripeRecords.of(chunk)?.stripe.holders.includes(NO_HOLDER) ?? false;
-  }
-
-  get pendingCopies(): PendingCopies {
-    return this.#keeper.survey ?? { waitingBytes: 0, droppingBytes: 0 };
   }
 
   /** Whether this replica has a chunk that cannot be read, because too few of its shards are reachable. */

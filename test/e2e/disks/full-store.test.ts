@@ -58,5 +58,4 @@ test.if(LONG)(
       expect(readFileSync(`${copy}${file}`).equals(readFileSync(source))).toBe(true);
     }
   },
-  1_800_000,
 );
