@@ -3,12 +3,12 @@
  * directory, or another program has replaced the open files. Such a database is never closed, because SQLite would then make a
  * checkpoint, and delete whatever log it finds at the path.
  */
-import { closeSync, existsSync, statSync } from "node:fs";
+import { closeSync, existsSync, openSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { tryLoadLibc } from "../../runtime/libc.ts";
 import { endProcess } from "../../runtime/runtime.ts";
-import { fileFailure } from "../files/file-failure.ts";
+import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
 import { volumeOf } from "../files/volume.ts";
@@ -62,7 +62,10 @@ export class WriteGuard {
     this.#descriptors = [open("", flags), open("-wal", flags)];
     this.file = new HeldFile(path, this.#descriptors[0], kind);
     this.log = new HeldFile(`${path}-wal`, this.#descriptors[1], kind, LOG_FIRST_BYTE);
-    this.#timer = setInterval(() => succeeds(() => this.#requireInPlace([this.log, this.file])), IDLE_CHECK_MS[kind]).unref();
+    this.#timer = setInterval(() => {
+      if (kind === "local") endIfDiskFailed(this.#directory);
+      succeeds(() => this.#requireInPlace([this.log, this.file]));
+    }, IDLE_CHECK_MS[kind]).unref();
     if (guards.size === 0) process.on("exit", beforeExit);
     guards.add(this);
   }
@@ -125,6 +128,19 @@ export class WriteGuard {
 
 function hasIdentity(directory: string): boolean {
   return existsSync(join(directory, "identity.json"));
+}
+
+/**
+ * A file system that has shut down after errors still answers `stat` from its cache, so an idle server would count as healthy.
+ * Opening a file fails there, and does not wake a disk that is merely asleep.
+ */
+function endIfDiskFailed(directory: string): void {
+  const path = join(directory, "identity.json");
+  try {
+    closeSync(openSync(path, "r"));
+  } catch (error) {
+    if (systemCode(error) === "EIO") endProcess(fileFailure(error, path));
+  }
 }
 
 /** A lost claim or a replaced file ends the process by itself. The next write reports other failures. */
