@@ -8,6 +8,7 @@ import { failover } from "./failover.ts";
 import { distance, grpc } from "./grpc.ts";
 import { history } from "./history.ts";
 import { jobs } from "./jobs.ts";
+import { layouts } from "./layouts.ts";
 import { memory } from "./memory.ts";
 import { migration } from "./migration.ts";
 import { mirror } from "./mirror.ts";
@@ -31,6 +32,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     grpc,
     distance,
     erasure,
+    layouts,
     recopy,
     rebuild,
     memory,

@@ -19,8 +19,8 @@ import { MINIO, WITHOUT_SCANNER } from "./minio.ts";
 import type { CODE } from "./qdfs.ts";
 
 const REPLACE_MS = 60 * 60_000;
-/** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to six DataNodes, and their HTTP. */
-export const PORT_OFFSETS = [80, 100, ...[101, 102, 103, 104, 105, 106].flatMap((offset) => [offset, offset + 80])];
+/** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to eight DataNodes, and their HTTP. */
+export const PORT_OFFSETS = [80, 100, ...[101, 102, 103, 104, 105, 106, 107, 108].flatMap((offset) => [offset, offset + 80])];
 const COMMAND_POLL_MS = 1000;
 
 /** Undefined stands for whole copies. */
@@ -50,12 +50,7 @@ export async function startQdfsWithDisks({ setupOf, cleanup }: Scratch, code: Co
   const [setup, port] = [setupOf("qdfs", BINARY, cleanup), await freePort(PORT_OFFSETS)];
   const storage = code ? ["--storage", `${code.k}+${code.m}`, "--drop-copies-after", "1s", "--accept-risk"] : [];
   const server = await start(setup, code ? code.k + code.m : 3, ["--no-console", "--port", String(port), ...storage], ROOT_KEY);
-  const command = async (...args: readonly string[]): Promise<string> => {
-    const env = { HOME: setup.logDir, QDFS_SERVER_DIR: directoryOf(setup, 1) };
-    const { exit, stdout, stderr } = await runCommand(BINARY, [...args, "--json"], { env, timeoutMs: REPLACE_MS });
-    if (exit !== 0) throw new Error(`qdfs ${args.join(" ")} has failed: ${stderr.slice(-600)}`);
-    return stdout.toString();
-  };
+  const command = (...args: readonly string[]): Promise<string> => askServer(setup, ...args);
   let lost = "";
   return {
     ...server,
@@ -75,6 +70,14 @@ export async function startQdfsWithDisks({ setupOf, cleanup }: Scratch, code: Co
     },
     replace: async () => void (await command("replace", lost)),
   };
+}
+
+/** Runs a command against the qdfs server, and resolves with its JSON output. */
+export async function askServer(setup: Setup, ...args: readonly string[]): Promise<string> {
+  const env = { HOME: setup.logDir, QDFS_SERVER_DIR: directoryOf(setup, 1) };
+  const { exit, stdout, stderr } = await runCommand(BINARY, [...args, "--json"], { env, timeoutMs: REPLACE_MS });
+  if (exit !== 0) throw new Error(`qdfs ${args.join(" ")} has failed: ${stderr.slice(-600)}`);
+  return stdout.toString();
 }
 
 /** MinIO stores whole copies only on two drives. */
@@ -109,7 +112,7 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
   return { daemon, client, disks, lastDisk, storedBytes: () => storedBytesOn(lastPath), startWithEmptyDisk };
 }
 
-function directoryOf({ dataDir }: Setup, number: number): string {
+export function directoryOf({ dataDir }: Setup, number: number): string {
   return join(dataDir, `disk${number}`);
 }
 

@@ -1,0 +1,112 @@
+/** The CPU time and the space that one server with several disks needs, for each way of storing objects, beside MinIO. */
+import { mkdirSync } from "node:fs";
+import { formatRoundSize } from "../../../core/base/units.ts";
+import { KIB, MIB } from "../../../core/limits.ts";
+import { freePort } from "../../free-port.ts";
+import { BINARY } from "../../repository.ts";
+import { Daemon, freeAddress } from "../daemon.ts";
+import { Figures } from "../figures.ts";
+import { applyLoad, putObjects } from "../load.ts";
+import { diskBytes, processorMs, withDescendants } from "../machine.ts";
+import { executableOf } from "../programs.ts";
+import { openS3, ROOT_KEY } from "../s3-client.ts";
+import { type Section, say } from "../section.ts";
+import { type Cluster, type Setup, waitUntil } from "../store.ts";
+import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
+import { askServer, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
+
+const SERVERS = [
+  { disks: 4, k: 2, m: 2 },
+  { disks: 8, k: 4, m: 2 },
+] as const;
+const POLL_MS = 2_000;
+const IDLE_MS = 4_000;
+
+type Shape = (typeof SERVERS)[number];
+type Layout = "three copies" | "erasure code" | "direct shards";
+
+interface Server extends Cluster {
+  /** Resolves when objects of this total size are encoded and checked, and their copies are dropped. */
+  settle?(sizeBytes: number): Promise<void>;
+}
+
+/** The servers run one after the other, because one that encodes in the background would slow down the next one. */
+export const layouts: Section<"seconds" | "mib"> = {
+  summary: "one server with several disks beside MinIO",
+  defaults: { seconds: 2, mib: 512 },
+  programs: [MINIO],
+  async measure({ setupOf, cleanup }, { seconds, mib }) {
+    const figures = new Figures();
+    for (const shape of SERVERS)
+      for (const name of ["MinIO", "three copies", "erasure code", "direct shards"] as const) {
+        say(`${shape.disks} disks, ${name}`);
+        await using own = cleanup.use(new AsyncDisposableStack());
+        const executable = name === "MinIO" ? await executableOf(MINIO, say) : BINARY;
+        const setup = setupOf(`${shape.disks}-${name.replaceAll(" ", "-")}`, executable, own);
+        const server = await (name === "MinIO" ? startMinio(setup, shape.disks, WITHOUT_SCANNER) : startQdfs(setup, shape, name));
+        for (const [row, value] of await costsOf(server, setup, mib, 1000 * seconds))
+          figures.note(`${shape.disks} disks: ${row}`, name, value);
+      }
+    return [figures.table()];
+  },
+};
+
+async function startQdfs(setup: Setup, { disks, k, m }: Shape, layout: Layout): Promise<Server> {
+  const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
+  const args = ["server", "--no-console", "--address", address, "--port", String(port)];
+  if (layout !== "three copies") args.push("--storage", `${k}+${m}`, "--drop-copies-after", "1s", "--accept-risk");
+  if (layout === "direct shards") args.push("--direct-shards");
+  const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
+  for (const path of paths) mkdirSync(path);
+  const daemon = new Daemon(setup, "server", [...args, ...paths], ROOT_KEY);
+  const server = { client: await openS3(address), pids: () => withDescendants(daemon.pid) };
+  const settle = (sizeBytes: number): Promise<void> =>
+    waitUntil("the encoding", POLL_MS, async () => {
+      const { settled, status } = JSON.parse(await askServer(setup, "storage"));
+      return settled && status?.shardBytes >= (sizeBytes * (k + m)) / k;
+    });
+  return layout === "three copies" ? server : { ...server, settle };
+}
+
+/** Resolves with the figure of each row. */
+async function costsOf(server: Server, { dataDir }: Setup, mib: number, durationMs: number): Promise<Map<string, number>> {
+  const { client } = server;
+  /** `work` resolves with the number of its requests. */
+  const timed = async (work: () => Promise<number>): Promise<{ count: number; usedMs: number; wallMs: number }> => {
+    const pids = server.pids();
+    const [beforeMs, beganMs] = [processorMs(pids), performance.now()];
+    return { count: await work(), usedMs: processorMs(pids) - beforeMs, wallMs: performance.now() - beganMs };
+  };
+  await putObjects(client, { directory: "warm-up", files: 200 }, 4 * KIB);
+  const idle = await timed(() => Bun.sleep(IDLE_MS).then(() => 0));
+  const idleShare = idle.usedMs / idle.wallMs;
+  const rows = new Map<string, number>();
+  const note = async (row: string, work: () => Promise<number>): Promise<void> => {
+    const { count, usedMs, wallMs } = await timed(work);
+    say(`${row}: ${count} requests in ${Math.round(wallMs)} ms, with ${usedMs} ms of CPU time`);
+    rows.set(`${row}, CPU ms`, (usedMs - idleShare * wallMs) / count);
+  };
+  let largeBytes = 0;
+  for (const { sizeBytes, files, inFlight } of [
+    { sizeBytes: 4 * KIB, files: 2 * mib, inFlight: 8 },
+    { sizeBytes: MIB, files: Math.ceil(mib / 4), inFlight: 8 },
+    { sizeBytes: 32 * MIB, files: Math.ceil(mib / 32), inFlight: 2 },
+  ]) {
+    const [objects, size] = [{ directory: `size-${sizeBytes}`, files }, formatRoundSize(sizeBytes)];
+    const beforeBytes = await diskBytes(dataDir);
+    await note(`put ${size}`, async () => {
+      await putObjects(client, objects, sizeBytes);
+      if (sizeBytes < MIB) return files;
+      largeBytes += files * sizeBytes;
+      await server.settle?.(largeBytes);
+      return files;
+    });
+    await note(
+      `get ${size}`,
+      async () => (await applyLoad(client, { kind: "get", sizeBytes, inFlight }, durationMs, objects)).count,
+    );
+    if (sizeBytes > MIB)
+      rows.set(`bytes on disk for a byte, ${size}`, ((await diskBytes(dataDir)) - beforeBytes) / (files * sizeBytes));
+  }
+  return rows.set("idle, % of a core", 100 * idleShare);
+}
