@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-import { BUCKET, statusOf, untilSettled } from "../machine-objects.ts";
+import { BUCKET, statusOf } from "../machine-objects.ts";
 import { refused } from "../machine-runbooks.ts";
 import { ROOT_ENV, ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
@@ -109,7 +109,8 @@ for (const lost of [1, 2])
     await store.expectReadable();
     expect((await machine.run(["doctor"])).stdout.toString()).toContain(named);
     await store.insertNew(lost);
-    await until(async () => (await untilSettled(machine, 2)).quorum.n === 2, "the files have two copies again");
+    await until(async () => (await machine.run(["status", "--json"])).stdout.includes('"n":2'), "N is raised again");
+    await store.untilWhole(2);
   });
 
 withDisks(2, "a changed root password waits for the missing disk, while the previous one serves reads", async (store) => {
