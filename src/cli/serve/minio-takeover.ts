@@ -31,6 +31,7 @@ const WATCH_INTERVAL_MS = 5_000;
 
 export interface TakeoverFlags extends VolumeFlags, PrepareFlags {
   readonly kmsKey: Uint8Array | undefined;
+  readonly compat?: boolean;
 }
 
 export class MinioTakeover implements StartupHooks {
@@ -96,10 +97,10 @@ export class MinioTakeover implements StartupHooks {
   }
 
   #partsOf({ front, runtime, signal }: StartedCluster, client: Client, { progress, onObstacle }: MoveReport): VolumeParts {
-    const { kmsKey, leaveOut: leavesOut } = this.#flags;
+    const { kmsKey, leaveOut: leavesOut, compat } = this.#flags;
     const services = { kmsKey, webhooks: front?.s3.webhooks, providers: front?.s3.providers, canEncrypt: canEncrypt(client.map) };
-    const rootUser = minioKey()?.accessKey;
-    return { ...services, rootUser, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
+    const minio = { rootUser: minioKey()?.accessKey, hasRandomEtags: compat === false };
+    return { ...services, ...minio, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
   }
 
   /** The cluster must have its root key, and must not serve S3 yet. */

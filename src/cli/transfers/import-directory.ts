@@ -25,6 +25,7 @@ import { prepareContent } from "../../host/minio/preparation.ts";
 import { PreparedContent } from "../../host/minio/prepared-content.ts";
 import { requireMinioStopped } from "../../host/minio/running.ts";
 import type { Survey } from "../../host/minio/survey.ts";
+import type { EtagRules } from "../../host/minio/verify-version.ts";
 import { estimateMinioBytes } from "../../host/minio/volume.ts";
 import { keyAt, walkDrives } from "../../host/minio/walk.ts";
 import { withPolicyAuthor } from "../../host/provisioning/policy-author.ts";
@@ -40,7 +41,7 @@ import { forecastInPlace } from "./in-place-forecast.ts";
 
 const ROOM_HINT = `add a disk (${ADDING_GUIDE}), or free some space`;
 
-export interface DirectoryImport {
+export interface DirectoryImport extends EtagRules {
   readonly drives: Drives;
   readonly leavesOut: boolean;
   readonly rootUser: string | undefined;

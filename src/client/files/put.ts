@@ -58,7 +58,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
         return { current, unfinished };
       },
     });
-    const expected = options.expectedChecksum?.();
+    const expected = options.expectedChecksum?.() ?? prepared?.checksum;
     if (expected && expected !== uploaded.checksum)
       throw new QdfsError("CORRUPT", `${path}: the content that arrived does not match its checksum; nothing was done`, { path });
     const onDone = async () => {

@@ -13,14 +13,14 @@ import type { Callers } from "../iam/callers.ts";
 import type { Arrival } from "../iam/condition-values.ts";
 import { isManager } from "../iam/managing.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
+import { AcceptedTokens } from "./accepted-tokens.ts";
 import type { BucketMetrics, MinioVersion } from "./bucket-metrics.ts";
 import { askServers, type ClusterFigures, figuresOf, type Probes } from "./cluster-figures.ts";
 import { minioGroupsAt, minioMetrics } from "./minio-metrics.ts";
 
 /** With public metrics anybody may ask, so the servers are asked at most once in this time. */
 const CACHED_MS = 1_000;
-/** How many accepted tokens are remembered, and how long a scrape with one of them waits for the users to be read. */
-const ACCEPTED_TOKENS_MAX = 64;
+/** How long a scrape with an accepted token waits for the users to be read. */
 const RECHECK_MS = 2_000;
 
 const OF_CLUSTER: readonly string[] = [
@@ -89,12 +89,12 @@ const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.
 
 export class ClusterMetrics {
   readonly #parts: Parts;
-  /** The tokens that passed their last check, with the least recently used one first. */
-  readonly #accepted = new Set<string>();
+  readonly #accepted: AcceptedTokens;
   #cached: { readonly result: Promise<Collected>; untilMs: number } | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#accepted = new AcceptedTokens(parts.clock);
   }
 
   /** Undefined: the request is not for metrics. A signed request never is, so S3 clients can use a bucket called minio. */
@@ -127,22 +127,19 @@ export class ClusterMetrics {
     return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
   }
 
-  /** Without a quorum, the users cannot be read. Alerts matter most then, so a token keeps the result of its last check. */
   async #accepts(bearer: string, arrival: () => Arrival): Promise<boolean> {
-    const checked = this.#check(bearer, arrival).then((isValid) => {
-      if (isValid !== undefined) this.#accepted.delete(bearer);
-      if (isValid) this.#accepted.add(bearer);
-      const [oldest = ""] = this.#accepted;
-      if (this.#accepted.size > ACCEPTED_TOKENS_MAX) this.#accepted.delete(oldest);
+    const checked = this.#check(bearer, arrival).then((verdict) => {
+      if (verdict === false) this.#accepted.delete(bearer);
+      else if (verdict !== undefined) this.#accepted.add(bearer, verdict.expiresAtMs);
     });
-    await (this.#accepted.has(bearer) ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
-    return this.#accepted.has(bearer);
+    await (this.#accepted.use(bearer) ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
+    return this.#accepted.use(bearer);
   }
 
   /** Returns undefined if the token's signer cannot be looked up now. */
-  async #check(bearer: string, arrival: () => Arrival): Promise<boolean | undefined> {
+  async #check(bearer: string, arrival: () => Arrival): Promise<{ readonly expiresAtMs: number } | false | undefined> {
     const { token, callers, clock } = this.#parts;
-    if (token !== undefined && isSameSecret(bearer, token)) return true;
+    if (token !== undefined && isSameSecret(bearer, token)) return { expiresAtMs: 0 };
     // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
     const [header, claims = "", signature = "", ...more] = bearer.split(".");
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Claims), Buffer.from(claims, "base64url").toString());
@@ -153,10 +150,12 @@ export class ClusterMetrics {
       if (typeof secret !== "string") return false;
       if (!isSameSecret(signature, createHmac("sha512", secret).update(`${header}.${claims}`).digest("base64url"))) return false;
       // The metrics describe the whole cluster, so neither an ordinary user nor a key for some directories opens them.
-      if (caller.kind === "user") return isManager({ ...arrival(), signer, nowMs: clock.wallMs() });
-      return (
-        !hasExpired(caller, clock.wallMs()) && (caller.owner === undefined || caller.rights?.prefixes.includes("/") === true)
-      );
+      if (caller.kind === "user")
+        return (
+          isManager({ ...arrival(), signer, nowMs: clock.wallMs() }) && { expiresAtMs: caller.serviceAccount?.expiresAtMs ?? 0 }
+        );
+      const seesAll = caller.owner === undefined || caller.rights?.prefixes.includes("/") === true;
+      return seesAll && !hasExpired(caller, clock.wallMs()) && { expiresAtMs: caller.rights?.untilMs ?? 0 };
     } catch (error) {
       if (error instanceof S3Error) return error.code === "ServiceUnavailable" ? undefined : false;
       throw error;

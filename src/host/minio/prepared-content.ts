@@ -20,7 +20,7 @@ import { asLocalFailure } from "../local/local-failure.ts";
 import type { Pace } from "./pace.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
 import { etagOf, type StoredObject } from "./stored-object.ts";
-import { verifiedBlocks } from "./verify-version.ts";
+import { type EtagRules, verifiedBlocks } from "./verify-version.ts";
 import { keyAt } from "./walk.ts";
 import type { StoredContent } from "./xl-meta.ts";
 
@@ -63,7 +63,7 @@ interface VersionToStore {
   readonly onRead: (sizeBytes: number) => Promise<void>;
 }
 
-export interface PreparedParts {
+export interface PreparedParts extends EtagRules {
   readonly client: Client;
   readonly runtime: Runtime;
   readonly pace: Pace;
@@ -169,7 +169,7 @@ export class PreparedContent implements Disposable {
 
   /** Reads the content once, and verifies it on the way. @throws QdfsError CORRUPT, LOCAL_FILE; and errors of the cluster */
   async store({ path, directory, content, previous, onRead }: VersionToStore): Promise<PreparedPut> {
-    const { client } = this.#parts;
+    const { client, hasRandomEtags } = this.#parts;
     const place = placeOf(path, content);
     const unfinished = await client.preparedPuts.open(`/${place.name}`, place.key);
     const opened = {
@@ -183,7 +183,9 @@ export class PreparedContent implements Disposable {
     // With this entry, a later run can free the chunks of an interrupted put.
     this.#set(place, opened);
     async function* blocks(): AsyncGenerator<Uint8Array> {
-      for await (const block of verifiedBlocks(directory, content, (etag) => Object.assign(opened, { etag }))) {
+      for await (const block of verifiedBlocks(directory, content, { hasRandomEtags }, (etag) =>
+        Object.assign(opened, { etag }),
+      )) {
         await onRead(block.length);
         yield block;
       }

@@ -30,7 +30,7 @@ import { recordIn, requireStorable, type StoredObject } from "./stored-object.ts
 import { reasonOf, unsupported } from "./unreadable.ts";
 import { hasEncryptedVersion, unsealObject } from "./unseal.ts";
 import { readUsers } from "./users.ts";
-import { verifyVersion } from "./verify-version.ts";
+import { type EtagRules, verifyVersion } from "./verify-version.ts";
 import { isGone, readVoted, type VotedBucket, type VotedObject, votedBuckets } from "./vote.ts";
 import { keyAt, walkDrives, walkIfThere } from "./walk.ts";
 import type { StoredContent } from "./xl-meta.ts";
@@ -39,7 +39,7 @@ import type { StoredContent } from "./xl-meta.ts";
 const BATCH_ITEMS = 256;
 const READERS = 4;
 
-export interface SurveyParts extends Services, LiveParts {
+export interface SurveyParts extends Services, LiveParts, EtagRules {
   readonly root: string;
   /** Called for each object and record that enters the inventory, and for each key that is gone. */
   readonly onVoted?: (path: string, object: VotedObject) => void;
@@ -228,7 +228,7 @@ class MetadataPass {
           if (voted === undefined) return undefined;
           checkedName(`/${name}`);
           const unsealed = unsealObject(voted, found.path, this.#parts);
-          await checkObject(unsealed, isVersioned, pace);
+          await checkObject(unsealed, isVersioned, this.#parts);
           this.#parts.prepared?.keep(found.path, unsealed);
           return voted;
         });
@@ -281,12 +281,16 @@ function amountOf({ versions }: StoredObject, counts: (content: StoredContent | 
 }
 
 /** One bad version makes the whole object stay behind, or else an older version could become the current one. */
-async function checkObject({ directory, versions }: StoredObject, isVersioned: boolean, pace: Pace): Promise<void> {
+async function checkObject(
+  { directory, versions }: StoredObject,
+  isVersioned: boolean,
+  { pace, hasRandomEtags }: SurveyParts,
+): Promise<void> {
   if (!isVersioned && versions.length > 1) throw unsupported("it has several versions, but its bucket has no versioning");
   for (const { content } of versions) {
     if (content === undefined) continue;
     requireStorable(content);
-    if (content.inline !== undefined) await verifyVersion({ pace }, directory, content);
+    if (content.inline !== undefined) await verifyVersion({ pace, hasRandomEtags }, directory, content);
     requirePartFiles(directory, content);
   }
 }

@@ -12,12 +12,18 @@ import { blocksOf } from "./content.ts";
 import type { Pace } from "./pace.ts";
 import type { MoveProgress } from "./progress.ts";
 import { etagOf, storedHeadersOf } from "./stored-object.ts";
+import { isEncrypted } from "./transform.ts";
 import { damaged } from "./unreadable.ts";
 import type { StoredContent } from "./xl-meta.ts";
 
 /** Under `--no-compat`, MinIO stores a random UUID instead of the MD5. One real MD5 in 64 has the same form. */
 export function mayBeRandomEtag(etag: string): boolean {
   return /^[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}$/.test(etag);
+}
+
+export interface EtagRules {
+  /** The owner says that MinIO has run with `--no-compat`. */
+  readonly hasRandomEtags?: boolean | undefined;
 }
 
 /**
@@ -28,6 +34,7 @@ export function mayBeRandomEtag(etag: string): boolean {
 export async function* verifiedBlocks(
   directory: string,
   content: StoredContent,
+  { hasRandomEtags }: EtagRules,
   onEtag?: (etag: string) => void,
 ): AsyncGenerator<Uint8Array> {
   const etag = etagOf(content);
@@ -44,6 +51,11 @@ export async function* verifiedBlocks(
   const differs = md5 !== undefined && md5.digest("hex") !== etag.toLowerCase();
   if (differs && !mayBeRandom) throw damaged("its content does not match its ETag");
   if (differs && sent?.expected.equals(sent.stream.digest()) === false) throw damaged("its content does not match its checksum");
+  // Only a checksum or the authentication of encrypted content tells a random ETag from the MD5 of other content.
+  if (differs && sent === undefined && !isEncrypted(content.transform) && !hasRandomEtags)
+    throw damaged(
+      "its content does not match its ETag. That is no damage if MinIO stored it under --no-compat: then add that flag",
+    );
   onEtag?.(differs ? inOnePart(etag) : etag);
 }
 
@@ -59,11 +71,11 @@ async function clientChecksumOf(content: StoredContent): Promise<{ expected: Buf
 
 /** @throws QdfsError CORRUPT, LOCAL_FILE */
 export async function verifyVersion(
-  { pace, progress }: { readonly pace: Pace; readonly progress?: MoveProgress },
+  { pace, progress, hasRandomEtags }: EtagRules & { readonly pace: Pace; readonly progress?: MoveProgress },
   directory: string,
   content: StoredContent,
 ): Promise<void> {
-  for await (const block of verifiedBlocks(directory, content)) {
+  for await (const block of verifiedBlocks(directory, content, { hasRandomEtags })) {
     await pace.next();
     progress?.advance(0, block.length);
   }

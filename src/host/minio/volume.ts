@@ -175,7 +175,7 @@ export class MinioVolume {
       throw new QdfsError("WRONG_STATE", "MinIO's data has been copied already, so there is nothing to prepare", { hint });
     }
     if (this.#records.values().some((record) => record.state === "copying" && record.fingerprint)) {
-      const hint = `if MinIO's data has not changed since, stop MinIO and start without --prepare. Or ${this.#deleteAdvice()}`;
+      const hint = `if MinIO's data has not changed since, stop MinIO and start without --prepare. Or ${this.#restartAdvice()}`;
       throw new QdfsError("WRONG_STATE", "the copy of MinIO's data has begun, so it can no longer be prepared", { hint });
     }
   }
@@ -199,7 +199,13 @@ export class MinioVolume {
     throw new QdfsError("WRONG_STATE", message, { hint: this.#deleteAdvice() });
   }
 
-  /** This is only for a cluster that has never served. */
+  /** An unfinished copy may be the only one of some objects, if the owner has deleted them in MinIO to make room. */
+  #restartAdvice(): string {
+    const remove = shellCommand`rm -r ${[...this.#records.keys()].map(clusterDirOf)}`;
+    return `${this.#renameAdvice()}\n  If MinIO still has all the data that you need, free that space instead: ${remove}`;
+  }
+
+  /** This is only for a cluster that has no objects yet. */
   #deleteAdvice(): string {
     return shellCommand`to begin anew, delete the unfinished copy: rm -r ${[...this.#records.keys()].map(clusterDirOf)}`;
   }
@@ -352,7 +358,7 @@ export class MinioVolume {
     remnants.sync();
     if (earlier !== undefined && earlier.fingerprint !== survey.fingerprint) {
       const message = `MinIO's data has changed since an unfinished copy began, which may have objects or users that are gone`;
-      throw new QdfsError("DATA_DIR_UNUSABLE", message, { hint: this.#deleteAdvice() });
+      throw new QdfsError("DATA_DIR_UNUSABLE", message, { hint: this.#restartAdvice() });
     }
     await move.checkUsers(survey, target);
     move.requireNoObstacles();

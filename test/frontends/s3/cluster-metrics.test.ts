@@ -1,9 +1,10 @@
 /** Prometheus reads the metrics of all servers from a gateway, at MinIO's URL. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { mergeExpositions } from "../../../src/core/base/metrics/exposition.ts";
+import * as managing from "../../../src/frontends/iam/managing.ts";
 import { ClusterMetrics } from "../../../src/frontends/s3/cluster-metrics.ts";
 import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
 import { ServedS3 } from "./served.ts";
@@ -52,6 +53,30 @@ test("while the users cannot be read, a token keeps the result of its last check
   expect(await statusWith(unreadable, "another secret")).toBe(403);
   expect([await statusWith(failing("InvalidAccessKeyId")), await statusWith(unreadable)]).toEqual([403, 403]);
 });
+
+test.each([
+  { what: "has not been used lately", stepMinutes: 20, endMinutes: 20 },
+  { what: "was last checked a day ago", stepMinutes: 10, endMinutes: 24 * 60 },
+  { what: "has expired", stepMinutes: 1, endMinutes: 3, exp: 150 },
+  { what: "belongs to a service account that has expired", stepMinutes: 1, endMinutes: 3, expiresAtMs: 150_000 },
+])(
+  "while the users cannot be read, a token is refused if it $what",
+  async ({ stepMinutes, endMinutes, exp = 1e9, expiresAtMs = 0 }) => {
+    let minutes = 0;
+    const identify = async () => {
+      if (minutes > 0) throw new S3Error("ServiceUnavailable", "failed");
+      return { caller: { kind: "user", serviceAccount: { expiresAtMs } }, secret: "secret" };
+    };
+    using _ = spyOn(managing, "isManager").mockReturnValue(true);
+    const clock = { wallMs: () => minutes * 60_000, monotonicMs: () => minutes * 60_000 };
+    const metrics = new ClusterMetrics({ callers: { identify }, clock, timers: realRuntime("warn").timers, own: async () => "" });
+    const bearer = `Bearer ${webToken("secret", { sub: "chief", iss: "prometheus", exp })}`;
+    for (; minutes <= endMinutes; minutes += stepMinutes)
+      expect((await metrics.answer("GET", "/minio/v2/metrics/node", () => ({}), bearer)).status).toBe(
+        minutes < endMinutes ? 200 : 403,
+      );
+  },
+);
 
 test("every job of `mc admin prometheus generate` can be scraped, and only with the token", async () => {
   await using s3 = await ServedS3.start({ metricsAccess: { token: "right" } });

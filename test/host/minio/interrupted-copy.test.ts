@@ -1,12 +1,12 @@
 /** What becomes of the chunks of an object whose copy was interrupted. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { openDrives } from "../../../src/host/minio/drives.ts";
-import { freeInterruptedPuts } from "../../../src/host/minio/interrupted-copy.ts";
+import { freeInterruptedPuts, resumeKeyFor } from "../../../src/host/minio/interrupted-copy.ts";
 import { Move } from "../../../src/host/minio/migration.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
@@ -70,4 +70,28 @@ test("freeing deletes the chunks of the interrupted put, and keeps versions, the
   await freeInterruptedPuts(client, { ...parts, isResumedInPlace: true });
   expect(await preparedPuts.countMissing(prepared)).toBe(0);
   expect(await client.versions("/kept")).toHaveLength(3);
+});
+
+test("freeing keeps an object that was finished just before the interruption, and the puts of other clients", async () => {
+  await using s3 = await ServedS3.start();
+  const { client } = s3;
+  const { preparedPuts } = client;
+  const { parts, copy } = await interruptCopy(s3);
+  const own = await client.findUpload("/films/a", resumeKeyFor(body.length));
+  await copy();
+  // This is the state after a kill between the new version and the end of its put.
+  await preparedPuts.renew(own);
+  const store = async (key: string) => {
+    const opened = await preparedPuts.open("/films/a", key);
+    return { ...opened, ...(await preparedPuts.store(opened, randomBytes(MIB), MIB)) };
+  };
+  const [foreign, last] = [await store("another client"), await store("released last")];
+  const purge = spyOn(client, "purge");
+  expect(await freeInterruptedPuts(client, parts)).toBe(true);
+  // A purge would take the chunks of running puts, which no register names yet.
+  expect(purge).not.toHaveBeenCalled();
+  await preparedPuts.release(last);
+  await until(async () => (await preparedPuts.countMissing(last)) === 1, "the releases have taken effect");
+  expect(await preparedPuts.countMissing(foreign)).toBe(0);
+  expect(body.equals((await client.read("/films/a")).bytes)).toBe(true);
 });

@@ -191,7 +191,9 @@ test("an interrupted copy continues, unless MinIO's data has changed", async () 
   expect(() => new MinioVolume(minio.root, { ...FLAGS, removeMinio: true })).toThrow("needs a finished copy");
   const adding = whenCopying(() => minio.object("photos/c", { body: "c" }));
   await expect(copy(s3, minio, partsOf([], { progress: adding }))).rejects.toThrow("MinIO seems to be running");
-  await expect(copy(s3, minio)).rejects.toMatchObject({ details: { hint: expect.stringContaining("rm -r ") } });
+  // The owner may have deleted copied objects in MinIO to make room.
+  const hint = expect.stringMatching(/aside: mv .*If MinIO still has all .*rm -r /s);
+  await expect(copy(s3, minio)).rejects.toMatchObject({ details: { hint } });
   expect(await s3.client.versions("/photos/a")).toHaveLength(1);
 });
 

@@ -76,7 +76,7 @@ test("a preparation publishes nothing, and the move has what MinIO had last, wit
   minio.object("first/inline", { body: "inline" });
   minio.user("revoked", "readwrite");
   const before = hashesIn(minio.root);
-  expect(await prepare()).toMatchObject({ copied: { versions: 5, sizeBytes: 5 * SIZE }, obstacles: 0 });
+  expect(await prepare({ hasRandomEtags: true })).toMatchObject({ copied: { versions: 5, sizeBytes: 5 * SIZE }, obstacles: 0 });
   expect(await prepare()).toMatchObject({ ready: { versions: 5 }, copied: { versions: 0 } });
   expect(hashesIn(minio.root)).toEqual(before);
   expect((await get("")).text()).not.toContain("first");
@@ -140,6 +140,7 @@ test.if(LONG)("a put sends its content if the prepared chunks have gone since th
   const { client } = s3;
   const prepared = await client.preparedPuts.store(await client.preparedPuts.open("/late/a", "key"), A, SIZE);
   await client.purge("/late", { uploads: true });
+  await expect(client.put("/late/a", B, { prepared })).rejects.toThrow("does not match its checksum");
   await client.put("/late/a", A, { prepared });
   expect((await get("late/a")).bytes.equals(A)).toBe(true);
 });

@@ -6,13 +6,13 @@ import { verifiedBlocks } from "../../../src/host/minio/verify-version.ts";
 import { readVoted } from "../../../src/host/minio/vote.ts";
 
 /** The versions that have content, oldest first. */
-export async function readVersions(roots: string[], path: string, kmsKey?: Uint8Array) {
+export async function readVersions(roots: string[], path: string, kmsKey?: Uint8Array, hasRandomEtags = false) {
   const { directory, versions } = unsealObject(readVoted(openDrives(roots), path), path, { kmsKey, canEncrypt: true });
   const read: { text: string; etag: string; checksum: string | undefined }[] = [];
   for (const content of versions.flatMap((version) => version.content ?? [])) {
     requireStorable(content);
     const etags: string[] = [];
-    const blocks = await Array.fromAsync(verifiedBlocks(directory, content, (etag) => etags.push(etag)));
+    const blocks = await Array.fromAsync(verifiedBlocks(directory, content, { hasRandomEtags }, (etag) => etags.push(etag)));
     read.push({
       text: String(Buffer.concat(blocks)),
       etag: etags[0],

@@ -44,7 +44,7 @@ test.if(LONG).each(["--compat", "--no-compat"])("copies between all kinds of obj
   await call(minio, "PUT", "files");
   const compare = async (path: string, body: string): Promise<void> => {
     const served = await call(minio, "GET", path, { "x-amz-checksum-mode": "ENABLED" });
-    const [{ text, etag, checksum }] = await readVersions([root], path, KEY);
+    const [{ text, etag, checksum }] = await readVersions([root], path, KEY, flag === "--no-compat");
     expect([served.text === body, text === body, checksum ?? null], path).toEqual([true, true, served.headers.get(SHA256)]);
     if (!etag.includes("-")) expect(etag, path).toBe(Bun.MD5.hash(body, "hex"));
   };

@@ -43,12 +43,12 @@ beforeAll(async () => {
 });
 afterAll(() => s3?.[Symbol.asyncDispose]());
 
-function copy({ root }: MinioWriter, obstacles: string[] = []) {
+function copy({ root }: MinioWriter, obstacles: string[] = [], hasRandomEtags = false) {
   const output = { options: { json: false }, row() {}, notice() {}, warning() {}, explain() {} };
   const onObstacle = ({ name, why }) => obstacles.push(`${name}: ${why}`);
   const parts = { rootUser: "admin", runtime: realRuntime("quiet"), pace: new Pace(), progress: new MoveProgress() };
   const volume = new MinioVolume(root, { ignoreMinio: false, removeMinio: false });
-  return volume.copyInto({ client: s3.client, by: "test" }, { ...parts, output, onObstacle, leavesOut: false });
+  return volume.copyInto({ client: s3.client, by: "test" }, { ...parts, output, onObstacle, leavesOut: false, hasRandomEtags });
 }
 
 function parse(...versions: Version[]) {
@@ -69,7 +69,7 @@ test("old formats and random ETags are copied, and --remove-minio then deletes t
   minio.object("old/random", { body: LARGE, headers: RANDOM });
   minio.object("old/random-inline", { body: "small", headers: RANDOM });
   minio.object("old/real", { body: LOOKS_RANDOM });
-  await copy(minio);
+  await copy(minio, [], true);
   const get = async (key: string): Promise<string[]> => {
     const { headers, text } = await send(keyOf(s3.gateway, "anna"), "GET", `old/${key}`);
     expect(headers.get("last-modified")).toBe(new Date(TIME_MS).toUTCString());
@@ -185,7 +185,7 @@ test("with a random ETag, misplaced content is found by the parity or by the cli
     minio.object("files/b", { body: LARGE.toUpperCase() });
     copyFileSync(join(minio.root, "files/b", PART), join(minio.root, "files/a", PART));
   }
-  await expect(readVersions(set.roots, "files/a")).rejects.toThrow("do not fit together");
+  await expect(readVersions(set.roots, "files/a", undefined, true)).rejects.toThrow("do not fit together");
   await expect(readVersions([single.root], "files/a")).rejects.toThrow("does not match its checksum");
 });
 
@@ -224,4 +224,13 @@ test.each([uuid(1), undefined])("two versions with the ID %s are damage", (id) =
   expect(parse({ id, body: "a" }, { id: uuid(2), body: "a" })).toHaveLength(2);
   for (const body of ["b", undefined])
     expect(() => parse({ id, body: "a" }, { id, body })).toThrow("it is damaged: two versions have the same ID");
+});
+
+test("without --no-compat, misplaced content is named even if its MD5 looks like a random ETag", async () => {
+  const minio = new MinioWriter(newDir());
+  minio.object("misplaced/a", { body: LARGE, headers: { etag: Bun.MD5.hash(LOOKS_RANDOM, "hex") } });
+  minio.object("misplaced/intact", { body: LOOKS_RANDOM });
+  const obstacles: string[] = [];
+  await expect(copy(minio, obstacles)).rejects.toThrow("1 item cannot be copied");
+  expect(obstacles).toEqual([expect.stringMatching(/^misplaced\/a: .*does not match its ETag.*--no-compat/)]);
 });

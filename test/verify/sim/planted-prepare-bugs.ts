@@ -2,6 +2,7 @@
 import type { UnitTestBug } from "./planted-bug.ts";
 
 const CONTENT = "src/host/minio/prepared-content.ts";
+const FREEING = "src/host/minio/interrupted-copy.ts";
 const test = "test/host/minio/prepare.test.ts";
 
 export const PREPARE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
@@ -61,5 +62,35 @@ export const PREPARE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [{ file: "src/host/minio/volume.ts", find: "#requireNoCopy(): void {", replace: "#requireNoCopy(): void { return;" }],
     test,
     testName: "publishes nothing",
+  },
+  {
+    name: "freeing-purges-a-serving-cluster",
+    wrong: "an import that is short of room frees the chunks of other clients' running puts",
+    edits: [{ file: FREEING, find: "if (isResumedInPlace && (await", replace: "if ((await" }],
+    test: "test/host/minio/interrupted-copy.test.ts",
+    testName: "freeing keeps",
+  },
+  {
+    name: "freeing-takes-prepared-content",
+    wrong: "a resumed move that is short of room ends all unfinished uploads",
+    edits: [{ file: FREEING, find: "{ keepsTombstones: true }", replace: "{ keepsTombstones: true, uploads: true }" }],
+    test: "test/host/minio/interrupted-copy.test.ts",
+    testName: "freeing deletes",
+  },
+  {
+    name: "freeing-takes-copied-versions",
+    wrong: "a resumed move that is short of room purges old versions and the trash",
+    edits: [
+      { file: FREEING, find: "{ keepsTombstones: true }", replace: "{ keepsTombstones: true, trash: true, versions: true }" },
+    ],
+    test: "test/host/minio/interrupted-copy.test.ts",
+    testName: "freeing deletes",
+  },
+  {
+    name: "damage-taken-for-a-random-etag",
+    wrong: "wrong content is copied if its ETag looks like a UUID",
+    edits: [{ file: "src/host/minio/verify-version.ts", find: " && !hasRandomEtags", replace: " && false" }],
+    test: "test/host/minio/unusual-objects.test.ts",
+    testName: "without --no-compat",
   },
 ];

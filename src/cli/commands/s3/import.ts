@@ -6,6 +6,7 @@ import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { isRustfsVolume } from "../../../host/minio/rustfs.ts";
 import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
+import { compatOption } from "../../flags/compat-flag.ts";
 import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -84,6 +85,7 @@ export class ImportCommand extends WriteCommand {
   readonly leftOut = Option.Boolean("--left-out", false, {
     description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",
   });
+  readonly compat = compatOption();
   readonly prepare = prepareOption();
   readonly prepareRate = prepareRateOption();
   readonly rootUser = Option.String("--root-user", {
@@ -159,7 +161,7 @@ export class ImportCommand extends WriteCommand {
     );
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const drives = findDrives([this.url, ...rest]);
-    const options = { drives, leavesOut: this.leaveOut, rootUser };
+    const options = { drives, leavesOut: this.leaveOut, rootUser, hasRandomEtags: !this.compat };
     if (this.dryRun) return await previewDirectory(output, options, this.verifies);
     if (this.prepare)
       return await this.withClient((client) => prepareDirectory(client.savingSpace(), output, options, bytesPerSec));

@@ -8,6 +8,7 @@ import { hasMinioObjects } from "../../../host/minio/bare-objects.ts";
 import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { noteAddress } from "../../../host/supervisor/address-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
+import { compatOption } from "../../flags/compat-flag.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
 import { compatibilityFlag, PORT_MAX } from "../../flags/options.ts";
 import {
@@ -102,8 +103,7 @@ export class MinioServerCommand extends UpCommand {
     description:
       "minio|aws the event format for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: minio, or aws if qdfs 0.4.0 served them)",
   });
-  /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
-  readonly compat = compatibilityFlag("--compat");
+  readonly compat = compatOption();
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = compatibilityFlag("--anonymous");
   readonly prepare = prepareOption();
