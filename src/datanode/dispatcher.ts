@@ -294,7 +294,13 @@ export class Dispatcher {
           };
           if (confirm.from) this.#answerLater(chunks.share(confirm), answer, reply);
           else if (confirm.stripes)
-            reply({ confirmed: { missing: chunks.missing(confirm), stripes: chunks.stripesOf(confirm) } });
+            reply({
+              confirmed: {
+                missing: chunks.missing(confirm),
+                stripes: chunks.stripesOf(confirm),
+                ...(confirm.files && { files: true }),
+              },
+            });
           else answer(chunks.missing(confirm));
         },
       },

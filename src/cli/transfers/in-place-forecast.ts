@@ -106,14 +106,14 @@ function warnOfGrowth(output: Output, finalBytes: number, minioBytes: number, qu
   output.warning(text, { largerThanMinio: { finalBytes, minioBytes } });
 }
 
-function adviseOtherDisks(output: Output, { fits }: InPlaceForecast, { drives, rootUser }: SurveyParts): void {
+function adviseOtherDisks(output: Output, { fits }: InPlaceForecast, { drives, rootUser, hasRandomEtags }: SurveyParts): void {
   const { roots, missing } = drives;
   const problem = fits
     ? "a start in place fits, but --prepare would leave too little room for MinIO"
     : "a start in place does not fit";
   const count = roots.length + missing;
   const [disks, directories] = count === 1 ? ["a second disk", "/NEW"] : ["other disks", `/NEW{1...${count}}`];
-  const source = [...roots, "--root-user", rootUser ?? "MINIO_ROOT_USER"];
+  const source = [...roots, "--root-user", rootUser ?? "MINIO_ROOT_USER", ...(hasRandomEtags ? ["--no-compat"] : [])];
   const lines = [
     `${[problem, ...describeSetAside(roots)].join(". ")}. Make room, or copy the data onto ${disks}, mounted at ${directories}:`,
     shellCommand`1. Start qdfs there, with MinIO's variables and free ports: qdfs server ${directories} --address :9100 --console-address :9101`,

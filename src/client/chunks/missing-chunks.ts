@@ -1,5 +1,5 @@
-/** Asks the DataNodes whether they have the files of some chunks, or of enough of their shards. No content is read. */
-import { isOperatingFailure } from "../../core/base/errors.ts";
+/** Asks the DataNodes whether they have the files of some chunks, or of enough of their shards. */
+import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
@@ -8,10 +8,12 @@ import type { Confirm, Stripe } from "../../core/wire/messages.ts";
 import { NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
+import type { ChunkStores } from "./chunk-stores.ts";
 
 interface Ports {
   readonly holder: MapHolder;
   readonly peers: Peers;
+  readonly stores: ChunkStores;
 }
 
 /** A DataNode may be busy, or have a newer map. */
@@ -50,13 +52,25 @@ class Search {
     const confirm = { ...asked, stripes: true, files: true };
     const reply = await this.#ports.peers.call(node, { number: 0 }, { confirm }, CONTROL_CALL_MS).catch(this.#note);
     if (!reply?.confirmed) return;
-    const { missing, stripes = [] } = reply.confirmed;
+    const { missing, stripes = [], files } = reply.confirmed;
     const check = async (index: number): Promise<void> => {
       const [chunk, recorded] = [chunkId(asked.upload, index), stripes.find((one) => one.index === index)];
-      if (recorded === undefined || recorded.hasCopy || (await this.#hasShards(chunk, recorded.stripe)))
+      const isCoded = recorded !== undefined && !recorded.hasCopy;
+      if (isCoded ? await this.#hasShards(chunk, recorded.stripe) : files || (await this.#canRead(node, chunk)))
         this.#missing.delete(chunk);
     };
     for (const index of wanted) if (!missing.includes(index)) await check(index);
+  }
+
+  /** A DataNode before 0.9.0 answers from its index, so only a read shows whether it has the file. */
+  async #canRead(node: NodeNumber, chunk: ChunkId): Promise<boolean> {
+    try {
+      await this.#ports.stores.getRange(node, chunk, { start: 0, end: 0 }, undefined);
+      return true;
+    } catch (error) {
+      if (!["NOT_FOUND", "CHUNKS_MISSING", "CORRUPT"].includes(codeOf(error) ?? "")) this.#note(error);
+      return false;
+    }
   }
 
   /** All holders are asked, so that each notices a lost shard, and has it rebuilt. */

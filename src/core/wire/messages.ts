@@ -1005,6 +1005,8 @@ export interface Confirmed {
   readonly missing: readonly number[];
   /** if they were asked for */
   readonly stripes?: readonly RecordedStripe[];
+  /** the files were checked, as the request asked */
+  readonly files?: boolean;
 }
 
 export interface Change {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { measureDrive } from "../../../src/adapters/storage/files/drive-space.ts";
 import { prepareRateOf } from "../../../src/cli/flags/prepare-flags.ts";
+import { Peers } from "../../../src/client/cluster/peers.ts";
 import { PreparedPuts } from "../../../src/client/files/prepared-puts.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB, UPLOAD_KEPT_MS } from "../../../src/core/limits.ts";
@@ -134,6 +135,19 @@ test("content that the cluster has lost is verified and copied again", async () 
   expect(await move({ leavesOut: true })).toMatchObject({ leftOut: 1 });
   expect(said).toContainEqual(expect.stringMatching(/3 versions .* expired or is gone/));
   for (const key of ["file", "purged/good"]) expect((await get(`lost/${key}`)).bytes.equals(A)).toBe(true);
+});
+
+test("a lost file is noticed although the DataNode answers only from its index, as 0.8.0 does", async () => {
+  const { preparedPuts } = s3.client;
+  const { call } = Peers.prototype;
+  spyOn(Peers.prototype, "call").mockImplementation(function (node, configuration, body, ...rest) {
+    return call.call(this, node, configuration, body.confirm ? { confirm: { ...body.confirm, files: false } } : body, ...rest);
+  });
+  const earlier = new Set(chunkFiles());
+  const put = await preparedPuts.store(await preparedPuts.open("/older/a", "key"), A, SIZE);
+  expect(await preparedPuts.countMissing(put)).toBe(0);
+  rmSync(chunkFiles().find((file) => !earlier.has(file)));
+  expect(await preparedPuts.countMissing(put)).toBe(1);
 });
 
 test.if(LONG)("a put sends its content if the prepared chunks have gone since they were checked", async () => {

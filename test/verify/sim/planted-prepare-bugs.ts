@@ -39,7 +39,7 @@ export const PREPARE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "prepared-file-unchecked",
     wrong: "a prepared chunk whose file is gone becomes part of a version",
-    edits: [{ file: "src/client/chunks/missing-chunks.ts", find: "files: true", replace: "files: false" }],
+    edits: [{ file: "src/datanode/chunks/chunk-store.ts", find: "confirm.files && ", replace: "false && " }],
     test,
     testName: "the cluster has lost",
   },

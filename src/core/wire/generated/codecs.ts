@@ -1954,12 +1954,13 @@ function writeSettled(w: DirectWriter, m: Message): void {
   if (m.head != null) w.uint32(18).bytes(m.head);
 }
 function readConfirmed(r: StrictReader, outer: number): Message {
-  const m: Message = { missing: [], stripes: [] };
+  const m: Message = { missing: [], stripes: [], files: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.missing); break;
       case 18: m.stripes.push(readRecordedStripe(r, r.enter())); break;
+      case 24: m.files = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1969,6 +1970,7 @@ function readConfirmed(r: StrictReader, outer: number): Message {
 function writeConfirmed(w: DirectWriter, m: Message): void {
   if (m.missing?.length > 0) { w.uint32(10).fork(); for (const value of m.missing) w.uint32(value); w.ldelim(); }
   if (m.stripes != null) for (const value of m.stripes) { w.uint32(18).fork(); writeRecordedStripe(w, value); w.ldelim(); }
+  if (m.files != null) w.uint32(24).bool(m.files);
 }
 function readChange(r: StrictReader, outer: number): Message {
   const m: Message = { sequence: 0, path: "", ballot: null, chosen: false, head: NO_BYTES, erased: false };
