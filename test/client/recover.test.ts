@@ -26,12 +26,16 @@ test("a cluster of one machine keeps as many copies as its surviving disks allow
 });
 
 test("of two surviving SuperNodes on a single machine, one continues and the other joins again", () => {
-  const planWithout = (away) => {
+  const planWithout = (away, newest = "") => {
     const { map, ...rest } = observedMembers({ nodes: 5, hosts: [..."aaaaa"], at: Array(5).fill("h1"), leader: 0, away });
     const nodes = map.nodes.map((node) => ({ ...node, grpc: `h1:710${node.number}` }));
-    return planRecovery({ ...rest, map: { ...map, nodes, launch: { listed: true } } }, true);
+    const superNodes = rest.superNodes.map((one) =>
+      one.name === newest ? { ...one, answer: { ...one.answer, mapVersion: 6 } } : one,
+    );
+    return planRecovery({ ...rest, superNodes, map: { ...map, nodes, launch: { listed: true } } }, true);
   };
   expect(planWithout([1, 2, 3])).toMatchObject({ survivor: { name: "sn-4" }, rejoining: ["h1:7004"] });
+  expect(planWithout([1, 2, 3], "sn-5")).toMatchObject({ survivor: { name: "sn-5" }, rejoining: ["h1:7003"] });
   expect(planWithout([1, 2])).toMatchObject({ lostSuperNodes: [], rejoining: [] });
 });
 

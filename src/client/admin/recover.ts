@@ -57,7 +57,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const { map } = observations;
   const members = observedSuperNodes(observations);
   const [up, silent] = [members.filter(isAnswering), members.filter((member) => !isAnswering(member))];
-  const [survivor] = up;
+  const [survivor = up[0], ...others] = survivingMinority(observations);
   if (survivor === undefined && !isListed(map))
     throw refusal("no SuperNode answers. Start the surviving one. If all are lost, see `qdfs help recovery`");
   const live = answering(observations);
@@ -65,7 +65,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const lostNodes = map.nodes.map(({ number }) => number).filter((number) => !live.has(number) && !dead.has(number));
   const hasMajority = isMajority(map, (number) => up.some((member) => member.number === number));
   const lostSuperNodes = hasMajority ? [] : silent;
-  const [, ...rejoining] = survivingMinority(observations).map(({ address }) => address);
+  const rejoining = others.map(({ address }) => address);
   const lossless = {
     survivor,
     rejoining,

@@ -38,7 +38,7 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   const outcome = outcomeOf(map, live);
   // `qdfs replace` refuses to give up the last replica of a partition.
   if (outcome.lost.length > 0) return [SALVAGE];
-  if (!survivorsHaveEverything(observations)) {
+  if (!survivorsSufficeByMap(observations)) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     const canRecover = (!hasSeveral(map) || machinesIn(map).length === 1) && outcome.unreadable.length > 0;
     return [replacementWithLoss(names), ...(canRecover ? [RECOVERY_WITH_LOSS] : [])];
@@ -56,20 +56,34 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
 
 /** Whether the DataNodes that answer have every acknowledged write, and enough shards of every chunk. */
 export function survivorsHaveEverything(observations: Observations): boolean {
+  return survivorsSufficeByMap(observations) && !hasUnreachableChunks(observations);
+}
+
+/** The map does not show damaged copies, shards that have yet to move, or the stripes of a former code. */
+function hasUnreachableChunks({ status, files }: Observations): boolean {
+  const { unreadable = 0, unanswered = 0 } = status?.storage ?? {};
+  const { thin = [], fewShards = [] } = files ?? {};
+  // All replicas of a lost version have answered, so no silent disk can have it.
+  const lacksCopies = thin.some(({ copies, lostVersion }) => copies === 0 && lostVersion === undefined);
+  return unreadable > unanswered || fewShards.length > 0 || lacksCopies;
+}
+
+function survivorsSufficeByMap(observations: Observations): boolean {
   const { map } = observations;
   const live = answering(observations);
   const silent = new Set(awayIn(map, live));
   return !distinctSets(map).some((set) => losesWrites(set, silent)) && outcomeOf(map, live).fewShards.length === 0;
 }
 
-/** The way on without a new disk, if the survivors have everything, but are too few for a write, as one disk of two is. */
+/** The way on without a new disk, if the survivors are enough for a read, but too few for a write, as one disk of two is. */
 export function withoutSpareHints(observations: Observations): readonly string[] {
   const { map } = observations;
   const canRecover = !hasSeveral(map) || (isListed(map) && machinesIn(map).length === 1);
   const areTooFew = answering(observations).size < largestWriteQuorum(map);
   // If no SuperNode is left, a recovery only rebuilds one. The finding about the SuperNodes names that step.
   const hasSuperNode = observations.superNodes.some(({ answer }) => typeof answer !== "string");
-  return canRecover && areTooFew && hasSuperNode && survivorsHaveEverything(observations) ? [RECOVERY_WITHOUT_SPARE] : [];
+  if (!canRecover || !areTooFew || !hasSuperNode || !survivorsSufficeByMap(observations)) return [];
+  return [hasUnreachableChunks(observations) ? RECOVERY_WITH_LOSS : RECOVERY_WITHOUT_SPARE];
 }
 
 /** Reports the accounts of machines whose servers were removed one by one. */

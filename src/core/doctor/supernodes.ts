@@ -75,13 +75,18 @@ export function canRecoverSuperNodes(observations: Observations): boolean {
 
 /**
  * The SuperNodes of a single machine that answer, if they have no majority. `qdfs replace` lets the first continue alone. Of five
- * SuperNodes, a second one may be left, which then joins again.
+ * SuperNodes, a second one may be left, which then joins again and loses its map. So the newest map comes first.
  */
 export function survivingMinority(observations: Observations): readonly ObservedSuperNode[] {
   const { map } = observations;
   const up = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
   if (!isListed(map) || machinesIn(map).length > 1) return [];
-  return isMajority(map, (number) => up.some((one) => one.number === number)) ? [] : up;
+  if (isMajority(map, (number) => up.some((one) => one.number === number))) return [];
+  const told = ({ address }: ObservedSuperNode, field: "generation" | "mapVersion"): number => {
+    const answer = observations.superNodes.find((server) => server.address === address)?.answer;
+    return typeof answer === "object" ? answer[field] : 0;
+  };
+  return up.sort((a, b) => told(b, "generation") - told(a, "generation") || told(b, "mapVersion") - told(a, "mapVersion"));
 }
 
 export function loneSurvivor(observations: Observations): ObservedSuperNode | undefined {

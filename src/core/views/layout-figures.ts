@@ -28,11 +28,13 @@ export interface Layout {
   readonly failuresWithoutOutage: number;
   /** Whether more SuperNodes on separate disks would raise `failuresWithoutOutage`. */
   readonly limitedBySuperNodes: boolean;
+  /** Whether `failuresWithoutLoss` is lower until stored stripes have been rebuilt or converted. */
+  readonly limitedByStripes: boolean;
   /** An erasure code that gives more space, and survives as many failures. */
   readonly moreSpace: (Code & { readonly usableBytes: number }) | null;
 }
 
-type Reports = Pick<StatusReply, "nodes" | "supernodes">;
+type Reports = Pick<StatusReply, "nodes" | "supernodes" | "storage">;
 /** The DataNodes on one file system. */
 type Disk = readonly NodeStatus[];
 
@@ -45,7 +47,9 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   const staying = reports.filter(({ node }) => members.has(node.number));
   if (map.partitions.length === 0 || staying.length < Math.max(members.size, map.policy.n)) return undefined;
   const disks = [...groupBy(staying, diskOf).values()];
-  const { withoutLoss, withoutOutage } = dataTolerance(map, reports);
+  const byMap = dataTolerance(map, reports);
+  const spareShards = fewestSpareShards(status);
+  const withoutOutage = Math.min(byMap.withoutOutage, spareShards);
   const ofSuperNodes = superNodeTolerance(map, status, disks);
   const usableBytes = usableBytesOf(map, disks);
   // The placement does not know file systems, so a code could put too many shards on a shared one.
@@ -56,9 +60,10 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
     fileSystems: disks.length,
     rawBytes: sumBy(disks, sizeOf),
     usableBytes,
-    failuresWithoutLoss: withoutLoss,
+    failuresWithoutLoss: Math.min(byMap.withoutLoss, spareShards),
     failuresWithoutOutage: Math.min(withoutOutage, ofSuperNodes),
     limitedBySuperNodes: ofSuperNodes < withoutOutage,
+    limitedByStripes: spareShards < byMap.withoutLoss,
     moreSpace: code && codedBytes > usableBytes ? { ...code, usableBytes: codedBytes } : null,
   };
 }
@@ -80,6 +85,12 @@ function usableBytesOf(map: ClusterMap, disks: readonly Disk[]): number {
     return share > 0 ? [Math.floor(sizeOf(disk) / share)] : [];
   });
   return limits.length === 0 ? 0 : Math.min(...limits);
+}
+
+/** The map names a new code or a new holder at once, but the stored stripes can take days to follow. */
+function fewestSpareShards({ storage }: Reports): number {
+  const { spares = [], unreadable = 0 } = storage ?? {};
+  return unreadable > 0 ? 0 : Math.min(...spares.flatMap((stripes, spare) => (stripes > 0 ? [spare] : [])));
 }
 
 /** The partition that tolerates the fewest failures decides. */

@@ -15,6 +15,9 @@ export function formatLayout(layout: Layout | undefined): readonly string[] {
   const lines = [
     `usable space: about ${space(usableBytes)} of ${formatSize(rawBytes)} on ${formatMany(fileSystems, "file system")}${shared}`,
     `${disks(failuresWithoutLoss)} may fail without loss of data, and ${disks(failuresWithoutOutage)} without an outage${limit}`,
+    ...(layout.limitedByStripes
+      ? ["more disks may fail once all large files have their full number of spare shards or copies"]
+      : []),
   ];
   if (moreSpace === null) return lines;
   const drain = moreSpace.k + moreSpace.m === dataNodes ? ", and a disk can be drained only after another is added" : "";

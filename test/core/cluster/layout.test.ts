@@ -12,7 +12,7 @@ import { mapOf, nodeOf, POLICY } from "./maps.ts";
 /** One machine. `devices` has a letter for each DataNode, which names its file system. `tib` has the sizes other than 1. */
 function layout(
   devices: string,
-  { quorum = "majority", code, voters = 3, silent = 0, state = NodeState.UP, isListed = true, tib = {} } = {},
+  { quorum = "majority", code, voters = 3, silent = 0, state = NodeState.UP, isListed = true, tib = {}, storage } = {},
 ) {
   const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h", storeLevel: 1 }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum) };
@@ -31,7 +31,7 @@ function layout(
     freeBytes: (tib[devices[at]] ?? 1) * 2 ** 40 + FREE_BYTES_MIN,
     fileSystem: { device: devices[at], usedBytes: 0 },
   }));
-  return layoutOf(map, { nodes: reports, supernodes: members });
+  return layoutOf(map, { nodes: reports, supernodes: members, storage });
 }
 
 const FIVE = { quorum: "majority,n=5", voters: 5 };
@@ -46,6 +46,10 @@ test.each([
   ["a single parity shard", "abcd", { code: { k: 3, m: 1 } }, 1, 1],
   ["five copies and 4+4", "abcdefgh", { ...FIVE, code: { k: 4, m: 4 } }, 4, 2],
   ["five copies and three SuperNodes", "abcdefgh", { ...FIVE, voters: 3 }, 4, 1],
+  ["complete stripes", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [0, 0, 9] } }, 2, 1],
+  ["stripes of a former code with one parity shard", "abcd", { storage: { spares: [0, 9] } }, 1, 1],
+  ["stripes that wait for two new shards", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [1, 0, 9] } }, 0, 0],
+  ["an unreadable stripe", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [0, 0, 9], unreadable: 1 } }, 0, 0],
   ["one file system", "aaaa", {}, 0, 0],
   ["two directories on one file system", "aabc", {}, 1, 0],
   ["five copies on pairs of directories", "aabbccdd", FIVE, 2, 1],
@@ -71,6 +75,12 @@ test.each([
   ["abcdefghijkl", FIVE, "8+4"],
 ])("the code that is suggested for the disks %s with %j", (devices, options, code) => {
   expect(/qdfs storage set (\S+)/.exec(formatLayout(layout(devices, options)).join("\n"))?.[1]).toBe(code);
+});
+
+test("stripes are named as the reason only if they lower the number", () => {
+  const textWith = (spares) => formatLayout(layout("abcd", { storage: { spares } })).join("\n");
+  expect(textWith([0, 9])).toContain("spare shards");
+  expect(textWith([0, 0, 9])).not.toContain("spare shards");
 });
 
 test("nothing is promised while a DataNode is down", () => {

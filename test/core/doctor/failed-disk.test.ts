@@ -49,3 +49,31 @@ test.each([
 test("no recovery is advised while enough disks are left for a write", () => {
   for (const world of [{ nodes: 3 }, { ...TWO_DISKS, nodes: 3 }]) expect(adviceFor(world)).not.toContain("qdfs recover");
 });
+
+function withStripes(counts: object): World {
+  const sizes = { copyBytes: 0, shardBytes: 9, codedBytes: 9, waitingBytes: 0, restoringBytes: 9 };
+  return { status: { storage: { k: 0, m: 0, ...sizes, spares: [], waitsFor: [], collectingWaitsFor: [], ...counts } } };
+}
+
+function withFile(file: object, fewShards: string[] = []): World {
+  return { files: { checked: 1, isAll: true, sameNames: [], thin: [{ path: "/f", n: 3, lacking: [], ...file }], fewShards } };
+}
+
+test.each([
+  ["stripes of a former code need its shards", withStripes({ unreadable: 1 }), false],
+  ["a file needs its shards", withFile({ copies: 1 }, ["/f"]), false],
+  ["the others have lost their copies of a chunk", withFile({ copies: 0 }), false],
+  ["a holder is only slow", withStripes({ unreadable: 1, unanswered: 1 }), true],
+  ["a file has one copy left", withFile({ copies: 1 }), true],
+  ["a file was lost on other disks", withFile({ copies: 0, lostVersion: 1 }), true],
+])("the advice says whether a disk is needed if %s", (_, world, isSpare) => {
+  expect(adviceFor(world, { refusedByPeers: [1] }).includes("The other disks have everything")).toBe(isSpare);
+  const withoutSpare = adviceFor({ ...TWO_DISKS, ...world });
+  expect(withoutSpare).toContain("qdfs recover --accept-loss");
+  expect(withoutSpare.includes("acknowledged is kept")).toBe(isSpare);
+});
+
+test("a recovery promises no data that only the lost disks may have", () => {
+  const world = { nodes: 3, dead: [1, 2] };
+  for (const more of [{}, observationsOf(world)]) expect(adviceFor(world, more)).not.toContain("acknowledged is kept");
+});

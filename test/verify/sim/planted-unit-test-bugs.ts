@@ -1,6 +1,7 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
 import { ACCESS_GUARD_BUGS } from "./planted-access-bugs.ts";
+import { ADVICE_BUGS } from "./planted-advice-bugs.ts";
 import { BACKUP_UNIT_TEST_BUGS } from "./planted-backup-bugs.ts";
 import type { UnitTestBug } from "./planted-bug.ts";
 import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
@@ -631,6 +632,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...SHARD_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
   ...PREPARE_UNIT_TEST_BUGS,
+  ...ADVICE_BUGS,
   ...TAKEOVER_BUGS,
   ...UPKEEP_BUGS,
   ...SYNC_UNIT_TEST_BUGS,

@@ -1,0 +1,30 @@
+/** Mistakes that make an operator give up a disk that is needed, or continue from an outdated cluster map. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+const FAILED_DISK = "test/core/doctor/failed-disk.test.ts";
+
+export const ADVICE_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/core/doctor/servers.ts", FAILED_DISK, [
+    ["an outdated disk is replaced although it is needed", "survivorsHaveEverything(observations) &&", ""],
+    ["an outdated disk is replaced while a witness is silent", "|| !away.every((other) => isRefused(observations, other))", ""],
+  ]),
+  ...disabledGuards("src/core/doctor/machines.ts", FAILED_DISK, [
+    ["the advice overlooks writes that only silent disks have", "losesWrites(set, silent)", "false"],
+    ["the advice overlooks unreadable stripes", "unreadable > unanswered ||", ""],
+    ["the advice overlooks files with too few shards", "|| fewShards.length > 0", ""],
+    ["the advice overlooks files without a copy", "|| lacksCopies", ""],
+    ["a recovery promises to keep what only lost disks have", "|| !survivorsSufficeByMap(observations)", ""],
+    ["a recovery is advised while writes work", "|| !areTooFew", ""],
+  ]),
+  ...disabledGuards("src/core/doctor/supernodes.ts", "test/client/recover.test.ts", [
+    ["the surviving SuperNode with the older map continues", '|| told(b, "mapVersion") - told(a, "mapVersion")', ""],
+  ]),
+  ...disabledGuards("src/host/supervisor/machines/restore-source.ts", "test/host/supervisor/restore-source.test.ts", [
+    ["a restore uses the first SuperNode although it is outdated", "|| isLater(one, latest)", ""],
+    ["a restore uses a removed SuperNode", "!isRemoved(one) &&", ""],
+    ["a restore trusts a version that refused starts have raised", "haveBranched &&", "false &&"],
+  ]),
+  ...disabledGuards("src/core/views/layout-figures.ts", "test/core/cluster/layout.test.ts", [
+    ["the printed tolerance overlooks missing shards", "Math.min(byMap.withoutLoss, spareShards)", "byMap.withoutLoss"],
+  ]),
+];
