@@ -137,14 +137,15 @@ test("content that the cluster has lost is verified and copied again", async () 
   for (const key of ["file", "purged/good"]) expect((await get(`lost/${key}`)).bytes.equals(A)).toBe(true);
 });
 
-test("a lost file is noticed although the DataNode answers only from its index, as 0.8.0 does", async () => {
+// A DataNode of 0.8.0 answers only from its index.
+test.each([true, false])("a lost file is noticed at once (the DataNode checks its files: %p)", async (files) => {
   const { preparedPuts } = s3.client;
   const { call } = Peers.prototype;
   spyOn(Peers.prototype, "call").mockImplementation(function (node, configuration, body, ...rest) {
-    return call.call(this, node, configuration, body.confirm ? { confirm: { ...body.confirm, files: false } } : body, ...rest);
+    return call.call(this, node, configuration, body.confirm ? { confirm: { ...body.confirm, files } } : body, ...rest);
   });
   const earlier = new Set(chunkFiles());
-  const put = await preparedPuts.store(await preparedPuts.open("/older/a", "key"), A, SIZE);
+  const put = await preparedPuts.store(await preparedPuts.open(`/unnoticed/${files}`, "key"), A, SIZE);
   expect(await preparedPuts.countMissing(put)).toBe(0);
   rmSync(chunkFiles().find((file) => !earlier.has(file)));
   expect(await preparedPuts.countMissing(put)).toBe(1);

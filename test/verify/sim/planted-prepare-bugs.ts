@@ -41,7 +41,7 @@ export const PREPARE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     wrong: "a prepared chunk whose file is gone becomes part of a version",
     edits: [{ file: "src/datanode/chunks/chunk-store.ts", find: "confirm.files && ", replace: "false && " }],
     test,
-    testName: "the cluster has lost",
+    testName: "a lost file is noticed",
   },
   {
     name: "prepared-shared-chunks-unowned",
