@@ -15,7 +15,8 @@ export function reportPreparation(output: Output, result: PreparationResult, lea
   );
   if (changed > 0) output.notice(`MinIO changed ${formatMany(changed, "item")} meanwhile, which the next run or the move copies`);
   if (obstacles > 0 && !leavesOut) {
-    const hint = "correct that in MinIO and prepare again, or add --leave-out to move without it";
+    const hint =
+      "check that this command has MinIO's variables, or correct the items in MinIO, and prepare again. Or add --leave-out to move without it";
     const message = `${formatMany(obstacles, "item")} cannot be copied, so the move would stop. The rest is prepared`;
     throw new QdfsError("WRONG_STATE", message, { hint, obstacles });
   }

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import type { Client } from "../../client/client.ts";
+import { tokenIn } from "../../core/access/token.ts";
 import { pause } from "../../core/base/concurrency/sleep.ts";
 import { Exit, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { formatMany } from "../../core/base/units.ts";
@@ -79,7 +80,9 @@ export class MinioTakeover implements StartupHooks {
     const client = await connect({ addresses: [cluster.address], runtime: cluster.runtime, cacheDir: null });
     try {
       using report = new MoveReport(this.#output);
-      const parts = { ...this.#partsOf(cluster, client, report), bytesPerSec: prepareRateOf(this.#flags) };
+      const isSecure = tokenIn([cluster.address]) !== undefined;
+      const protection = { isSecure, isEncrypted: canEncrypt(client.map), replicas: client.map.policy.n };
+      const parts = { ...this.#partsOf(cluster, client, report), protection, bytesPerSec: prepareRateOf(this.#flags) };
       this.#preparation = await this.volume.prepareInto(client.savingSpace(), parts, hooks);
     } catch (error) {
       if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;

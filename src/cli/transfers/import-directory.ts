@@ -7,11 +7,13 @@ import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../client/connect.ts";
 import { sha256 } from "../../core/base/checksum.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { markerOf } from "../../core/base/register-name.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { ADDING_GUIDE } from "../../core/cluster/capacity/adding-guide.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
+import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { LEVEL_NOTICE } from "../../frontends/buckets/leading-slashes.ts";
 import { author } from "../../host/local/author.ts";
 import { asLocalFailure } from "../../host/local/local-failure.ts";
@@ -148,11 +150,24 @@ export async function prepareDirectory(
     const directory = indexDirectoryOf(client, options.drives);
     using prepared = await PreparedContent.open(directory, { ...parts, client });
     output.notice(`the final import needs the index in ${directory}. In a container, set XDG_CACHE_HOME to a volume`);
-    const check = async ({ move, survey }: { move: Move; survey: Survey }): Promise<void> =>
+    const check = async ({ move, survey }: { move: Move; survey: Survey }): Promise<void> => {
       await move.checkUsers(await move.checkPolicies(survey, client), { client, by: author() });
+      await warnOfUsedBuckets(new Buckets(client, parts.runtime), survey, output);
+    };
     const result = await prepareContent({ ...parts, client, prepared, bytesPerSec, roomHint: ROOM_HINT, check });
     reportPreparation(output, result, options.leavesOut);
   });
+}
+
+/** A preparation ends with the advice to import, which is harmful if the programs have switched to qdfs already. */
+async function warnOfUsedBuckets(existing: Buckets, survey: Survey, output: Output): Promise<void> {
+  for (const { name } of survey.buckets) {
+    const { versioned = [] } = (await existing.readSettings(name)) ?? {};
+    const marker = markerOf(`/${name}`);
+    if (!(await existing.hasVersions(versioned, marker, marker))) continue;
+    const advice = "If your programs have switched to qdfs, do not import, because that would replace what they have written";
+    output.warning(`the cluster has objects in ${name} already. ${advice}`, { bucketInUse: name });
+  }
 }
 
 /** The index is not on MinIO's drives, which may be full or read-only. */

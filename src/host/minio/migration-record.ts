@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import * as v from "valibot";
-import { QdfsError } from "../../core/base/errors.ts";
+import { QdfsError, withDetails } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { asLocalFailure } from "../local/local-failure.ts";
+import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
 
 /** The directory in which MinIO keeps everything but the objects. */
@@ -14,12 +14,17 @@ export const SYSTEM = ".minio.sys";
 export const CLUSTER_DIRECTORY = ".qdfs";
 const FILE = "moved.json";
 
+const Protection = v.object({ isSecure: v.boolean(), isEncrypted: v.boolean(), replicas: v.number() });
+export type Protection = v.InferOutput<typeof Protection>;
+
 const Copying = v.object({
   state: v.literal("copying"),
   /** The move was begun with a list of directories, each of which has this record. */
   isList: v.optional(v.boolean()),
   /** The number of directories with which `--prepare` has founded the cluster. Release 0.8.0 ignores it, and copies all. */
   preparedDirectories: v.optional(v.number()),
+  /** The protection of the cluster that `--prepare` has founded. */
+  preparedProtection: v.optional(Protection),
   /** That of MinIO's directory. It is missing until the check has passed, and nothing is copied before. */
   fingerprint: v.optional(v.string()),
   /** No object was left out, so a resumed copy need not verify the content in advance again. */
@@ -68,7 +73,10 @@ export function readMoveRecord(clusterDir: string): MoveRecord | undefined {
     const result = v.safeParse(Record, parseJson(readFileSync(file, "utf8")));
     if (result.success) return result.output;
   } catch (error) {
-    throw asLocalFailure(error, file);
+    if (systemCodeOf(error) !== "EACCES") throw asLocalFailure(error, file);
+    const chown = shellCommand`chown -R ${String(process.getuid?.())} ${clusterDir}`;
+    const hint = `another user has run qdfs here, perhaps with --prepare. Run it as that user, or stop it and run as root: ${chown}`;
+    throw withDetails(asLocalFailure(error, file), { hint });
   }
   throw new QdfsError("DATA_DIR_UNUSABLE", `${file} is damaged, so it is unknown whether MinIO's data has been copied`);
 }

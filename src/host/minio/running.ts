@@ -15,7 +15,7 @@ export function requireMinioStopped(root: string): void {
   const others = ifReadable(() => readdirSync("/proc"))?.filter((pid) => /^\d+$/.test(pid) && Number(pid) !== process.pid);
   const pid = others?.find((pid) => minioArguments(pid).some((path) => identityFor(pid, path) === wanted));
   if (pid === undefined) return;
-  const hint = "stop MinIO first, because qdfs would miss what it stores from now on";
+  const hint = "stop MinIO first, because qdfs would miss what it stores from now on. --prepare copies the content while it runs";
   throw new QdfsError("DATA_DIR_UNUSABLE", `MinIO is running on ${root} (process ${pid}). Nothing was changed`, { hint });
 }
 

@@ -27,6 +27,7 @@ import {
   CLUSTER_DIRECTORY,
   type DoneRecord,
   type MoveRecord,
+  type Protection,
   readMoveRecord,
   SYSTEM,
   writeMoveRecord,
@@ -171,7 +172,9 @@ export class MinioVolume {
 
   #requireNoCopy(): void {
     if (this.isDone) {
-      const hint = `start without --prepare. Or ${this.#renameAdvice()}`;
+      // Unless the owner has gone back to MinIO, its files are outdated or deleted, and the cluster is the only current copy.
+      const hasGoneBack = [...this.#done].some(([root, { minioRunMs }]) => hasRunSince(root, minioRunMs));
+      const hint = hasGoneBack ? `start without --prepare. Or ${this.#renameAdvice()}` : "start without --prepare";
       throw new QdfsError("WRONG_STATE", "MinIO's data has been copied already, so there is nothing to prepare", { hint });
     }
     if (this.#records.values().some((record) => record.state === "copying" && record.fingerprint)) {
@@ -288,7 +291,7 @@ export class MinioVolume {
    */
   async prepareInto(
     client: Client,
-    parts: VolumeParts & Pick<PreparationParts, "bytesPerSec">,
+    parts: VolumeParts & Pick<PreparationParts, "bytesPerSec"> & { readonly protection?: Protection },
     hooks?: CopyHooks,
   ): Promise<PreparationResult> {
     const { roots, clusterDir } = this;
@@ -297,7 +300,8 @@ export class MinioVolume {
     this.#requirePreparedKey(parts);
     const drives = openMinioDrives(roots);
     await hooks?.prepare(client, this.#preparedDirectories !== undefined);
-    for (const root of roots) this.#store(root, { state: "copying", isList: this.#isList, preparedDirectories: roots.length });
+    const founded = { preparedDirectories: roots.length, preparedProtection: parts.protection };
+    for (const root of roots) this.#store(root, { state: "copying", isList: this.#isList, ...founded });
     using prepared = await PreparedContent.open(this.#findPrepared() ?? join(clusterDir, PREPARED), { ...parts, client });
     let minioBytes = 0;
     const undo = shellCommand`To free what is prepared here: rm -r ${roots.map(clusterDirOf)}`;

@@ -31,6 +31,7 @@ import {
 import { formatUnmetParity } from "../../serve/minio-storage-class.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
 import { withFormat } from "../../serve/minio-webhooks.ts";
+import { requirePreparedFlags } from "../../serve/prepared-flags.ts";
 import { givenKey, minioKey } from "../../serve/s3-access.ts";
 import { choosePort } from "../../serve/server-port.ts";
 import { chooseVolumes } from "../../serve/server-volumes.ts";
@@ -197,6 +198,7 @@ export class MinioServerCommand extends UpCommand {
     if (this.machine !== undefined)
       throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
     if (data !== undefined && !this.temp) await this.awaitDisk(output, data);
+    requirePreparedFlags(data, { ...this, kmsVariable: minio.kms?.variable });
     const encryption = await encryptionOfDirectory(this, minio.kms, data);
     const hooks = await this.takeoverOf(data, minio.kms?.key, output);
     warnAboutEncryption(output, encryption);
