@@ -26,6 +26,7 @@ import type { S3Access } from "../serve/serving.ts";
 import { COPIES_MINIO, isTemporary, serveStandby, WAITS_FOR_CLUSTER } from "../serve/standby.ts";
 import type { WantedFront } from "../serve/up-front.ts";
 import { applyProvisionFile } from "../serve/up-provision.ts";
+import { PendingBuckets } from "./pending-buckets.ts";
 
 const RETRY_MS = 500;
 /** How often the web console checks whether the first machine has changed the root key. */
@@ -41,6 +42,9 @@ export interface MachineFrontOptions extends Pick<MachineStart, "hasStorageFlag"
   readonly output: Output;
 }
 
+/** What is provisioned. Each scope includes the next, and "all" adds the provisioning file. */
+type Scope = "all" | "buckets" | "root key";
+
 export interface OpenFront {
   /** The key is empty if the cluster has no root key. */
   readonly s3: S3Access;
@@ -50,6 +54,7 @@ export interface OpenFront {
 export class MachineFront {
   readonly #options: MachineFrontOptions;
   readonly #host: string;
+  readonly #pendingBuckets: PendingBuckets;
   #standby: AsyncDisposable | undefined;
   #gateway: S3Server | undefined;
   /** A client with the gateway's token, which may read the root key. */
@@ -66,6 +71,7 @@ export class MachineFront {
 
   constructor(options: MachineFrontOptions) {
     this.#options = options;
+    this.#pendingBuckets = new PendingBuckets(options.runtime.clock, options.output);
     this.#host = options.wanted.s3.host ?? "127.0.0.1";
   }
 
@@ -141,7 +147,7 @@ export class MachineFront {
   }
 
   /** Provisions the cluster, and returns the gateway's token and the root key in force. */
-  async #prepare(token: string, scope: "all" | "root key"): Promise<{ gatewayToken: string; rootKey: AccessKey | undefined }> {
+  async #prepare(token: string, scope: Scope): Promise<{ gatewayToken: string; rootKey: AccessKey | undefined }> {
     const { wanted, list, own, runtime, output, hasStorageFlag, mayChangeRootKey } = this.#options;
     const { key: given, buckets = [] } = wanted.s3;
     const admin = await connect({ addresses: [token], runtime, cacheDir: null });
@@ -151,11 +157,24 @@ export class MachineFront {
       this.#keyReader = await connect({ addresses: [gatewayToken], runtime, cacheDir: null });
       const storedKey = await readRootKey(this.#keyReader);
       const machine = { name: own.name, isFirst: own === list[0], hasStorageFlag, mayChangeRootKey, log: output };
-      const start = { ...machine, buckets: scope === "all" ? buckets : undefined, rootKey: given, storedKey };
-      const root = await this.#provision(administratorOf(admin, [token], runtime), start, scope === "all");
+      const provision = (more: Partial<MachineStart>): Promise<AccessKey | undefined> =>
+        this.#provision(
+          administratorOf(admin, [token], runtime),
+          { ...machine, rootKey: given, storedKey, ...more },
+          scope === "all",
+        );
+      // A new cluster, which has no root key yet, has nothing to serve without its buckets.
+      const root = await (scope === "root key"
+        ? provision({})
+        : this.#pendingBuckets.attempt((postpone) => provision({ buckets, postponeBucket: storedKey && postpone })));
       if (scope === "all")
         await applyProvisionFile(wanted.provision, { client: admin, runtime, address: token, server: own.name, output });
-      if (given !== undefined && !this.#isNewKeyPending && (root === undefined || !isSameKey(root, given))) {
+      if (
+        scope !== "buckets" &&
+        given !== undefined &&
+        !this.#isNewKeyPending &&
+        (root === undefined || !isSameKey(root, given))
+      ) {
         const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${own === list[0] ? "another first machine" : list[0].name}`;
         output.warning(why, { rootKeyIgnored: given.accessKey });
       }
@@ -205,6 +224,18 @@ export class MachineFront {
     }
   }
 
+  async #createPendingBuckets(token: string): Promise<void> {
+    try {
+      await this.#prepare(token, "buckets");
+    } catch (error) {
+      if (this.#isStopped || isTemporary(error) || codeOf(error) === "ACCESS_DENIED") return;
+      if (!isOperatingFailure(error)) throw error;
+      this.#pendingBuckets.giveUp(error);
+    } finally {
+      if (this.#isStopped) await this.#keyReader?.close();
+    }
+  }
+
   /** @throws QdfsError ADDRESS_IN_USE if the user has asked for that port */
   async #startConsole(gateway: S3Server, token: string): Promise<void> {
     const { wanted, runtime, output } = this.#options;
@@ -232,6 +263,7 @@ export class MachineFront {
     let gateway = first;
     for (await Bun.sleep(ROOT_KEY_MS); !this.#isStopped; await Bun.sleep(ROOT_KEY_MS)) {
       if (this.#isNewKeyPending) await this.#storePendingKey(token());
+      else if (this.#pendingBuckets.isDue) await this.#createPendingBuckets(token());
       if (Buffer.compare(parseToken(token()).seed, this.#seed) !== 0) {
         await Promise.all([gateway.drain(), this.#page?.drain()]);
         [this.#gateway, this.#page] = [undefined, undefined];

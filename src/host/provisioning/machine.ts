@@ -5,7 +5,7 @@ import { type ProvisionOptions, provision } from "./provision.ts";
 import { recordNoStorage } from "./redundancy.ts";
 import { SINGLE_SERVER, type StartLog, type StartSource } from "./start-record.ts";
 
-export interface MachineStart extends Pick<ProvisionOptions, "buckets" | "rootKey"> {
+export interface MachineStart extends Pick<ProvisionOptions, "buckets" | "postponeBucket" | "rootKey"> {
   readonly storedKey: AccessKey | undefined;
   readonly name: string;
   readonly isFirst: boolean;
@@ -21,12 +21,12 @@ export function identifyMachine(name: string, isFirst: boolean): StartSource {
 
 /** Returns the root key that is in force afterwards. @throws QdfsError as `provision` */
 export async function provisionMachine(admin: Administrator, start: MachineStart): Promise<AccessKey | undefined> {
-  const { name, isFirst, buckets, rootKey: given, storedKey, log } = start;
+  const { name, isFirst, buckets, postponeBucket, rootKey: given, storedKey, log } = start;
   const source = identifyMachine(name, isFirst);
   const isChange = given !== undefined && storedKey !== undefined && !isSameKey(storedKey, given);
   const setsKey = isFirst && (!isChange || (await start.mayChangeRootKey()));
   const rootKey = setsKey ? (given ?? storedKey ?? drawKey(admin.runtime.random)) : undefined;
-  await provision(admin, { buckets, rootKey, readStoredKey: async () => storedKey, source, log });
+  await provision(admin, { buckets, postponeBucket, rootKey, readStoredKey: async () => storedKey, source, log });
   if (isFirst && !start.hasStorageFlag) await recordNoStorage({ ...admin, source, log });
   return rootKey ?? storedKey;
 }

@@ -7,13 +7,14 @@ import { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
 import { type RootKeyOptions, storeRootKey } from "./root-key.ts";
 import type { StartLog, StartSource } from "./start-record.ts";
-import { provisionBuckets, type WantedBucket } from "./wanted-buckets.ts";
+import { type PostponeBucket, provisionBuckets, type WantedBucket } from "./wanted-buckets.ts";
 
 const NO_LOG: StartLog = { notice() {}, warning() {} };
 
 export interface ProvisionOptions extends RootKeyOptions {
   /** All buckets that the source declares. Undefined: this call is not about buckets. */
   readonly buckets?: readonly WantedBucket[] | undefined;
+  readonly postponeBucket?: PostponeBucket | undefined;
   readonly source?: StartSource | undefined;
   readonly log?: StartLog | undefined;
 }
@@ -30,11 +31,11 @@ export interface Provisioned {
  * @throws QdfsError ACCESS_DENIED, CLUSTER_WAITING; ALREADY_EXISTS: another account has the access key
  */
 export async function provision(admin: Administrator, options: ProvisionOptions): Promise<Provisioned> {
-  const { buckets, source, log = NO_LOG } = options;
+  const { buckets, postponeBucket, source, log = NO_LOG } = options;
   const watch = new AccessWatch(admin);
   let isRecorded = false;
   try {
-    if (buckets !== undefined) isRecorded = await provisionBuckets({ ...admin, source, log }, buckets, watch);
+    if (buckets !== undefined) isRecorded = await provisionBuckets({ ...admin, source, log }, buckets, watch, postponeBucket);
     await storeRootKey(admin, options, log, watch);
   } catch (error) {
     await watch.report(log);

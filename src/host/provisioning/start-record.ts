@@ -19,6 +19,7 @@ import {
 export const SINGLE_SERVER = "";
 /** The value with which a source declares a bucket public. */
 export const PUBLIC = "public";
+export const POSTPONED = Symbol("postponed");
 /** Stands for a value that a source has declared once, and no longer does. */
 const DROPPED = "";
 /** Stands for a value that may or may not have been applied. */
@@ -51,7 +52,8 @@ export interface Starter {
 export type Standing = "edited" | "unchanged" | "unknown";
 
 type Topic = "buckets" | "quorum" | "storage";
-type Apply = (name: string, standing: Standing) => Promise<void>;
+/** Resolves with `POSTPONED` if the value was not applied, so that a later call must treat it as this one did. */
+type Apply = (name: string, standing: Standing) => Promise<unknown>;
 type Values = ReadonlyMap<string, string>;
 
 /**
@@ -95,8 +97,8 @@ async function applyAndRecord(
   try {
     for (const { name, value, standing } of standings) {
       const isPostponed = standing === "edited" && !mayEdit;
-      await apply(name, isPostponed ? "unknown" : standing);
-      if (!isPostponed) values.set(name, value);
+      const outcome = await apply(name, isPostponed ? "unknown" : standing);
+      if (!isPostponed && outcome !== POSTPONED) values.set(name, value);
     }
   } finally {
     // An edit that has failed gets its former value back, so that the next attempt is an edit again.

@@ -6,7 +6,7 @@ import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-setti
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
-import { applyOnce, PUBLIC, type Standing, type Starter, warnNotApplied } from "./start-record.ts";
+import { applyOnce, POSTPONED, PUBLIC, type Standing, type Starter, warnNotApplied } from "./start-record.ts";
 
 const LISTING_WAIT_MS = 30_000;
 
@@ -16,6 +16,9 @@ export interface WantedBucket {
   readonly publicRead: boolean | undefined;
 }
 
+/** Decides whether the start goes on without a bucket that could not be provisioned. The caller must then try again later. */
+export type PostponeBucket = (name: string, error: unknown) => boolean;
+
 /**
  * Creates the missing buckets and closes the private ones at every start, but only an edit opens an existing bucket. Returns
  * whether the declarations are recorded.
@@ -24,14 +27,29 @@ export function provisionBuckets(
   admin: Administrator & Starter,
   wanted: readonly WantedBucket[],
   watch: AccessWatch,
+  postpone?: PostponeBucket,
 ): Promise<boolean> {
   const access = new Map<string, boolean | undefined>();
   for (const { name, publicRead } of wanted) access.set(name, publicRead ?? access.get(name));
   const declared = new Map([...access].map(([name, publicRead]) => [name, publicRead ? PUBLIC : "not public"]));
   return applyOnce(admin, "buckets", declared, (name, standing) =>
-    provisionBucket(admin, { name, publicRead: access.get(name) }, standing, watch).catch((error: unknown) => {
+    provisionBucket(admin, { name, publicRead: access.get(name) }, standing, watch).catch(async (error: unknown) => {
+      if (postpone !== undefined && access.get(name) === false) await requireClosed(admin, name, error);
+      if (postpone?.(name, error)) return POSTPONED;
       throw asQdfsError(error, name);
     }),
+  );
+}
+
+/** A bucket that is declared private is never served while it is public. `failure` is why it could not be provisioned. */
+async function requireClosed({ client, runtime }: Administrator, name: string, failure: unknown): Promise<void> {
+  if (!(await new Buckets(client, runtime).readSettings(name))?.publicRead) return;
+  const error = asQdfsError(failure);
+  if (!(error instanceof QdfsError)) throw error;
+  throw new QdfsError(
+    error.code,
+    `the public bucket ${name} cannot be made private, as declared: ${error.message}`,
+    error.details,
   );
 }
 

@@ -132,3 +132,18 @@ withDisks(2, "a changed root password waits for the missing disk, while the prev
   await until(async () => (await statusFor(renewed)) === 200, "the new password works");
   expect(await statusFor(store.s3)).toBe(403);
 });
+
+withDisks(2, "a newly declared bucket waits for the missing disk, while the other buckets are served", async (store) => {
+  const { machine } = store;
+  await Bun.sleep(5_000); // as in the previous test
+  await machine.stop();
+  await store.takeAway(2);
+  const run = machine.start([...store.list, "--bucket", "awaited"], ROOT_ENV);
+  await run.ready;
+  await run.says("the declared bucket awaited cannot be set up yet");
+  await store.expectReadable();
+
+  await store.bringBack(2);
+  await run.says("the declared bucket awaited is now ready");
+  expect(await statusOf(store.s3.presign("GET", "/awaited"))).toBe(200);
+});

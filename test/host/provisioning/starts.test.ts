@@ -103,6 +103,24 @@ test.each(["put", "read"] as const)("if a %s of the record fails, a start create
   expect(await readAccess(method)).toBe("public");
 });
 
+test("a bucket that cannot be created may be postponed, but not one that cannot be closed", async () => {
+  await start("late", ["exposed:public"]);
+  const { source, log, client } = prepareStart("late");
+  const postponing = (flag: string) =>
+    provision(shared.target, { buckets: [parseBucket(flag)], postponeBucket: () => true, source, log });
+  const refuse = () => Promise.reject(new QdfsError("QUORUM_UNAVAILABLE", "no quorum"));
+  {
+    using _ = spyOn(client, "makeDirectory").mockImplementation(refuse);
+    await postponing("awaited:public");
+  }
+  expect(await shared.buckets.readSettings("awaited")).toBeUndefined();
+  await postponing("awaited:public");
+  expect(await readAccess("awaited")).toBe("public");
+
+  using _ = spyOn(client, "put").mockImplementation(refuse);
+  await expect(postponing("exposed:private")).rejects.toThrow("exposed cannot be made private");
+});
+
 test("an edit is not applied twice if the start cannot record that it is done", async () => {
   await start("d", ["twice"]);
   {
