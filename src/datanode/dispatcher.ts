@@ -428,7 +428,8 @@ export class Dispatcher {
     const { alarms, garbage, replica } = this.#parts;
     try {
       const expectsRoom = replica.full || (alarms.databaseFull && garbage.autoPurge.expectsRoomFor(operationId));
-      return withComingSpace(withDetails(error, { expectsRoom }), this.#parts.stripes.uploads.comingSpace);
+      const { uploads } = this.#parts.stripes;
+      return uploads.askToWait() ?? withComingSpace(withDetails(error, { expectsRoom }), uploads.comingSpace);
     } catch (diskFailure) {
       return diskFailure;
     }

@@ -19,8 +19,8 @@ export interface ChunkChooserParts {
   readonly current?: VersionExtents | undefined;
   /** The id of the upload, if it has one already. `isOld`: some of its chunks may be stored. */
   readonly unfinished?: { readonly upload: string; readonly isOld: boolean } | undefined;
-  /** Asks the replicas of a chunk whether the stored chunk has these bytes. */
-  readonly compare: (chunk: ChunkId, bytes: Uint8Array) => Promise<Comparison>;
+  /** Asks the replicas of a chunk whether the stored chunk has these bytes. With `needsQuorum`, W of them must have it. */
+  readonly compare: (chunk: ChunkId, bytes: Uint8Array, needsQuorum: boolean) => Promise<Comparison>;
 }
 
 export interface Choice {
@@ -60,15 +60,16 @@ export class ChunkChooser {
     const mayBeStored = this.#isResuming;
     this.#countExtent((similar ?? own).chunk);
     if (similar !== undefined) {
-      if ((await this.#parts.compare(similar.chunk, bytes)) === "same") return { chunk: similar, isStored: true };
+      if ((await this.#parts.compare(similar.chunk, bytes, false)) === "same") return { chunk: similar, isStored: true };
       this.#shareable.clear(); // the chunk's replicas may be down, and each further comparison would wait for them
     }
     return mayBeStored ? await this.#resumed(index, own, bytes) : { chunk: own, isStored: false };
   }
 
   async #resumed(index: number, own: NamedChunk, bytes: Uint8Array): Promise<Choice> {
-    const found = await this.#parts.compare(own.chunk, bytes);
-    if (found === "same") return { chunk: own, isStored: true };
+    const found = await this.#parts.compare(own.chunk, bytes, true);
+    // The commit would have to repair a chunk with too few copies, and a nearly full disk refuses repairs before it refuses puts.
+    if (found === "same" || found === "too-few") return { chunk: own, isStored: found === "same" };
     this.#isResuming = false;
     if (found === "missing") return { chunk: own, isStored: false };
     // The content has changed since the interruption. A chunk never changes, so this one and the rest need other names.

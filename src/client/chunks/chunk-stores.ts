@@ -44,8 +44,11 @@ interface Measured {
   lagsUntilMs: number;
 }
 
-/** How a stored chunk compares with given bytes. The result is also `missing` if no replica answers. */
-export type Comparison = "same" | "other" | "missing";
+/**
+ * How a stored chunk compares with given bytes. `too-few`: the bytes are the same, but too few replicas have them. The result is
+ * also `missing` if no replica answers.
+ */
+export type Comparison = "same" | "too-few" | "other" | "missing";
 
 export class ChunkStores {
   readonly #bulk: BulkClient;
@@ -279,17 +282,27 @@ export class ChunkStores {
     return this.#traced(span, node, name, (trace) => this.#bulk.getChunk(this.#peers.http(node), name, { ...request, trace }));
   }
 
-  /** Whether a stored chunk has exactly these bytes, by the SHA-256 of the first store that has it. */
-  async compare(order: readonly NodeNumber[], chunk: ChunkId, bytes: Uint8Array, signal: AbortSignal): Promise<Comparison> {
+  /** Whether a stored chunk has exactly these bytes, by SHA-256. It asks the stores until enough of them have it. */
+  async compare(
+    order: readonly NodeNumber[],
+    chunk: ChunkId,
+    bytes: Uint8Array,
+    signal: AbortSignal,
+    areEnough: (holders: ReadonlySet<NodeNumber>) => boolean,
+  ): Promise<Comparison> {
+    const holders = new Set<NodeNumber>();
+    let wanted: string | undefined;
     for (const node of order) {
       try {
         const digest = await this.#bulk.chunkDigest(this.#peers.http(node), chunk, signal);
-        return digest === sha256(bytes) ? "same" : "other";
+        wanted ??= sha256(bytes);
+        if (digest !== wanted) return "other";
+        if (areEnough(holders.add(node))) return "same";
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
       }
     }
-    return "missing";
+    return holders.size > 0 ? "too-few" : "missing";
   }
 
   /** Reports a bad or missing chunk to a node. Best effort: the caller does not wait for the result. */

@@ -8,7 +8,7 @@ import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../core/base/checksum.ts";
 import { unlessAborted } from "../../core/base/concurrency/abort.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
-import type { ChunkId, Path } from "../../core/base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import {
@@ -19,6 +19,7 @@ import {
   TRANSFER_BUFFER_BYTES_MAX,
 } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Extent } from "../../core/wire/messages.ts";
@@ -198,7 +199,7 @@ class Uploading {
     this.#ports = ports;
     this.#request = request;
     this.#chunkSizeBytes = chunkSizeBytes;
-    const compare = (chunk: ChunkId, bytes: Uint8Array) => this.#compare(chunk, bytes);
+    const compare = this.#compare.bind(this);
     this.#chooser = new ChunkChooser({ random: ports.runtime.random, chunkSizeBytes, current, unfinished, compare });
     this.#owner = unfinished?.register ?? request.path;
     this.#sent = new KeepAlive(ports.stores, ports.runtime.timers, fileOf(request.path));
@@ -283,10 +284,12 @@ class Uploading {
     this.#events.push({ kind: "ended" });
   }
 
-  async #compare(chunk: ChunkId, bytes: Uint8Array): Promise<Comparison> {
+  async #compare(chunk: ChunkId, bytes: Uint8Array, needsQuorum: boolean): Promise<Comparison> {
     const { stores, holder, runtime } = this.#ports;
-    const order = stores.readOrder(replicasOf(await holder.configurationOfChunk(chunk)), runtime.random);
-    return await stores.compare(order, chunk, bytes, this.#abort.signal);
+    const configuration = await holder.configurationOfChunk(chunk);
+    const order = stores.readOrder(replicasOf(configuration), runtime.random);
+    const areEnough = (holders: ReadonlySet<NodeNumber>): boolean => !needsQuorum || reaches(configuration, writeNeed, holders);
+    return await stores.compare(order, chunk, bytes, this.#abort.signal, areEnough);
   }
 
   #note(durable: Promise<void>, sizeBytes: number): void {

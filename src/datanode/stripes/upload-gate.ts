@@ -69,16 +69,18 @@ export class UploadGate {
     }
   }
 
-  #refusal(error: unknown): unknown {
+  /** The error that makes a writer try again, instead of STORAGE_FULL. Undefined unless encoding is about to free space. */
+  askToWait(): QdfsError | undefined {
     const { keeper, maps, runtime } = this.#parts;
+    if (this.comingSpace === undefined || (maps.map.storage?.dropCopiesAfterMs ?? 0) >= PATIENCE_MS) return undefined;
+    const nowMs = runtime.clock.monotonicMs();
+    this.#waitingSinceMs ??= nowMs;
+    if (nowMs - Math.max(this.#waitingSinceMs, keeper.droppedAtMs) >= PATIENCE_MS) return undefined;
+    return new QdfsError("OVERLOADED", "the disk is full until more files are encoded", { isFreeing: true });
+  }
+
+  #refusal(error: unknown): unknown {
     const { comingSpace } = this;
-    if (comingSpace === undefined) return error;
-    if ((maps.map.storage?.dropCopiesAfterMs ?? 0) < PATIENCE_MS) {
-      const nowMs = runtime.clock.monotonicMs();
-      this.#waitingSinceMs ??= nowMs;
-      if (nowMs - Math.max(this.#waitingSinceMs, keeper.droppedAtMs) < PATIENCE_MS)
-        return new QdfsError("OVERLOADED", "the disk is full until more files are encoded", { isFreeing: true });
-    }
-    return withDetails(error, { comingSpace });
+    return comingSpace === undefined ? error : (this.askToWait() ?? withDetails(error, { comingSpace }));
   }
 }

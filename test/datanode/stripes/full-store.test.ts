@@ -68,11 +68,22 @@ test("a full store encodes its way out, keeps every copy for the waiting period,
   expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
 });
 
-test("without a waiting period, an upload to a full store waits for encoding", async () => {
+test.each([80 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes waits for encoding", async (sizeBytes) => {
   await startFull();
   await setCode(0);
   cluster.runtime.advance(1_000);
-  expect((await put("/new", 80 * CHUNK_BYTES)).path).toBe("/new");
+  expect((await put("/new", sizeBytes)).path).toBe("/new");
+});
+
+test("a refused put can be resumed as soon as the disks take new puts, although they take no repairs", async () => {
+  await start(3);
+  const resume = () => cluster.until(client.put("/resumed", BYTES.subarray(0, CHUNK_BYTES), { resumeKey: "key" }));
+  leaveFree(FREE_BYTES_MIN - 1, disks().slice(1));
+  expect((await resume().catch((error) => error)).code).toBe("STORAGE_FULL");
+  expect(copies()).toBe(3 * CHUNKS + 1);
+  leaveFree(FREE_BYTES_MIN + 2 * CHUNK_BYTES, disks().slice(1));
+  cluster.runtime.advance(3_000);
+  expect((await resume()).path).toBe("/resumed");
 });
 
 test("a holder without any room leaves no shards on the other disks, and is named", async () => {
