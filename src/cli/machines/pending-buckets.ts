@@ -1,4 +1,4 @@
-/** The declared buckets that a start could not create. S3 starts without them, so that a store that takes no writes serves reads. */
+/** The declared buckets that a start could not create. S3 starts without them, so that the store still serves reads. */
 import { deadline } from "../../core/base/concurrency/retry.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";

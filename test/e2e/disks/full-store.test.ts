@@ -23,7 +23,7 @@ test.if(LONG)(
       return stack.use(disk).path;
     });
     const dataDirs = Object.fromEntries(disks.map((path, at) => [at, join(path, "dn")]));
-    // Without --expect, the first three disks would get all partitions, and keep the first files for a while after the rebalancing.
+    // Without --expect, the first three disks would get all partitions, and keep the first files even after the rebalancing.
     const cluster = stack.use(await startCluster({ nodes: disks.length, dataDirs, superFlags: ["--expect", "6"] }));
     const [source, copy] = [join(dir.path, "source"), join(dir.path, "copy")];
     writeFileSync(source, bytesOf(FILE_BYTES, 1));
