@@ -1,7 +1,7 @@
 /** `qdfs status`: all that the SuperNode knows of the cluster, in one answer. Pure. */
 
 import { type NodeNumber, nodeName } from "../core/base/ids.ts";
-import { formatDuration, formatPhi, formatSize } from "../core/base/units.ts";
+import { formatDuration, formatSize } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
 import { formatInsecure } from "../core/cluster/accounts.ts";
 import { hasLittleSpace } from "../core/cluster/capacity/space-warning.ts";
@@ -261,7 +261,7 @@ function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
     const silence = known?.heartbeat?.leaving ? `shut down ${duration} ago` : `no heartbeat for ${duration}`;
     if (known === undefined) add(isDown ? "down" : "suspect", `${isDown ? "down" : "may be down"}, as far as is known`);
     else if (isDown) add("down", `down, ${silence}`);
-    else add("suspect", `may be down, ${silence} (phi ${formatPhi(known.suspicion)})`);
+    else add("suspect", `may be down, ${silence}`);
   } else {
     alarms.push(...(known?.heartbeat?.alarms ?? []));
     const disk = known?.heartbeat;

@@ -2,7 +2,7 @@
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
-import { formatDuration, formatPhi, parseAddress } from "../base/units.ts";
+import { formatDuration, parseAddress } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
 import type { DiskProblem } from "../cluster/health/disk-problem.ts";
@@ -107,7 +107,7 @@ function nodeFindings(
       );
     }
   } else if (state === NodeState.DOWN || state === NodeState.SUSPECT) {
-    const what = `${name} answers, but the SuperNode receives no heartbeats from it (phi ${formatPhi(status?.suspicion ?? 0)}): the network between them is down, or ${name} was suspended`;
+    const what = `${name} answers, but the SuperNode receives no heartbeats from it: the network between them is down, or ${name} was suspended`;
     found.push(
       finding("node-unheard", "warning", what, {
         fix: [shellCommand`qdfs status   # should show ${name} up within a second`, again],

@@ -14,6 +14,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { LineLimit } from "../../core/base/line-limit.ts";
 import { isRegisterName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { isReplica, nodeOf, partitionOf } from "../../core/cluster/map/map.ts";
@@ -36,6 +37,8 @@ import type { Freshness } from "./freshness.ts";
 /** Files that a DataNode fetches from one peer at a time to catch up, and the same while clients are active. */
 const CATCH_UP_IN_FLIGHT = 64;
 const CATCH_UP_BUSY_IN_FLIGHT = 16;
+/** A slow peer makes a whole batch of files fail, so only one warning about them is logged in this period. */
+const WARNED_MS = 60_000;
 
 export class CatchUp {
   readonly #runtime: Runtime;
@@ -52,6 +55,7 @@ export class CatchUp {
   /** Peers whose change log could not be read in the last attempt. */
   readonly #failed = new Set<NodeNumber>();
   readonly #worker: Worker;
+  readonly #warnings = new LineLimit(1, WARNED_MS);
   /** Whether this node has moved and does not vote yet (P35). */
   #isEntering = false;
   /** Files that were fetched before the first vote. Their earlier versions are fetched once this node serves. */
@@ -258,8 +262,14 @@ export class CatchUp {
         await this.#take(peer, change.path);
       } catch (error) {
         this.#worker.recordOrThrow(error);
-        const level = codeOf(error) === "STORAGE_FULL" ? "debug" : "warn"; // an alarm reports the lack of space
-        this.#runtime.log[level]("a file could not be fetched yet", { path: change.path, why: messageOf(error) });
+        const { clock, log } = this.#runtime;
+        // An alarm reports the lack of space.
+        const warning = codeOf(error) === "STORAGE_FULL" ? undefined : this.#warnings.next(clock.monotonicMs());
+        log[warning ? "warn" : "debug"]("a file could not be fetched yet", {
+          path: change.path,
+          why: messageOf(error),
+          ...warning,
+        });
         taken = Math.min(taken, change.sequence - 1);
       }
     });

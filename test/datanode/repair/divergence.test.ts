@@ -285,3 +285,22 @@ test("a DataNode does not pass over a peer's log before it knows the first assig
   await catchUp.with(2);
   expect(written).toEqual([]);
 });
+
+test("files that cannot be fetched cause one warning a minute, which counts the others", async () => {
+  const runtime = new FakeRuntime();
+  using warn = spyOn(runtime.log, "warn");
+  const changes = [1, 2, 3].map((sequence) => ({ path: `/${sequence}`, sequence, ballot: ballot(5), chosen: true }));
+  const catchUp = new CatchUp({
+    runtime,
+    maps: { self: 1, map: { nodes: [{ number: 2, diskId: "two" }], partitions: [{ sets: [{ nodes: [1, 2] }] }] } },
+    peers: { call: async () => ({ changes: { diskId: "two", current: 3, through: 3, changes } }) },
+    store: { cursor: () => 0 },
+    replica: { accepted: () => ({ ballot: ABSENT }) },
+    reconciler: { takeFrom: () => Promise.reject(new QdfsError("NODE_SILENT", "dn-2 is slow")) },
+    workers: { add: () => ({ track: () => {}, advance: () => {}, recordOrThrow: () => {} }) },
+  });
+  await catchUp.with(2);
+  runtime.advance(60_000);
+  await catchUp.with(2);
+  expect(warn.mock.calls.map(([, fields]) => fields.omitted)).toEqual([undefined, 2]);
+});
