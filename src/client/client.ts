@@ -697,6 +697,15 @@ export class Client implements FileClient {
     return await clocks(this.#ports);
   }
 
+  /** For this long from now, an operation that lacks DataNodes waits for those that it needs, instead of failing. */
+  waitForNodes(forMs: number): void {
+    this.#ports.holder.waitForNodes(forMs);
+  }
+
+  get waitsForNodes(): boolean {
+    return this.#ports.holder.waitsForNodes;
+  }
+
   /** Probes all DataNodes. Returns true as soon as the set that has answered satisfies `isEnough`. */
   async untilAnswering(isEnough: IsEnough): Promise<boolean> {
     return await untilAnswering(this.#ports, isEnough);

@@ -1,11 +1,12 @@
 /** Finds out which servers are serving by asking them directly, so no leader is needed. */
+import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
-import type { NodeNumber } from "../../core/base/ids.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { type ObservedMap, withHealth } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
-import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { isNewerMap, replicasOf } from "../../core/cluster/map/map.ts";
 import { isMajority, superNodesOf } from "../../core/cluster/map/supernodes.ts";
-import { DOCTOR_ANSWER_MS } from "../../core/limits.ts";
+import { DOCTOR_ANSWER_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import type { NodeHealth } from "../../core/wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
@@ -44,6 +45,19 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
   }
   void holder.refresh(); // the DataNodes may have moved
   return false;
+}
+
+/** While the client waits for DataNodes, waits until `count` replicas of a file answer. A write by itself waits only for W. */
+export async function waitForReplicas(ports: ReadPorts, path: Path, count: number): Promise<void> {
+  while (ports.holder.waitsForNodes) {
+    const replicas = replicasOf(await ports.holder.configurationOf(path));
+    const isEnough: IsEnough = ({ health }, answering) => {
+      const live = replicas.filter((node) => answering.has(node));
+      return live.filter((node) => !live.some((other) => health?.get(other)?.unreached?.includes(node))).length >= count;
+    };
+    if (await untilAnswering(ports, isEnough)) return;
+    await sleep(ports.runtime.timers, RETRY_MAX_MS);
+  }
 }
 
 /** Whether the SuperNodes that answer within DOCTOR_ANSWER_MS would be a majority without this host. True if it runs none. */

@@ -1,7 +1,7 @@
 /** Asks replicas with the newest map. If a replica refuses our map as stale, fetches a newer one and asks again. */
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
+import { codeOf, type ErrorCode, isOperatingFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
@@ -10,6 +10,9 @@ import type { Configuration } from "../../core/wire/messages.ts";
 import { askWithHedging } from "./ask.ts";
 import type { MapHolder } from "./map-holder.ts";
 import type { Router } from "./router.ts";
+
+/** How a request to a DataNode fails while it restarts. */
+const AWAY: readonly (ErrorCode | undefined)[] = ["NODE_UNREACHABLE", "NODE_SILENT", "SHUTTING_DOWN", "CLUSTER_WAITING"];
 
 interface Ports {
   readonly holder: MapHolder;
@@ -44,6 +47,7 @@ export async function askReplicas<Answer>(
   for (let tries = 0; ; tries += 1) {
     const configuration = await holder.configurationOf(path);
     let staleAt: NodeNumber | undefined;
+    let hasAnswer = false;
     router.began();
     try {
       const asked = await askWithHedging({
@@ -56,6 +60,7 @@ export async function askReplicas<Answer>(
             return await ask(node, configuration, timeoutMs);
           } catch (error) {
             if (codeOf(error) === "CONFIGURATION_STALE") staleAt = node;
+            hasAnswer ||= !AWAY.includes(codeOf(error));
             throw error;
           }
         },
@@ -63,8 +68,9 @@ export async function askReplicas<Answer>(
       });
       return { ...asked, configuration };
     } catch (error) {
-      if (!isOperatingFailure(error) || staleAt === undefined || clock.monotonicMs() >= endMs) throw error;
-      await holder.refresh(nodeOf(holder.map, staleAt).grpc);
+      const mayImprove = staleAt !== undefined || (holder.waitsForNodes && !hasAnswer);
+      if (!isOperatingFailure(error) || !mayImprove || clock.monotonicMs() >= endMs) throw error;
+      await holder.refresh(staleAt === undefined ? undefined : nodeOf(holder.map, staleAt).grpc);
       await waitBeforeRetry({ holder, runtime }, path, configuration, tries);
     }
   }

@@ -88,6 +88,7 @@ export class MapHolder {
   #timeRequestedAtMs = Number.NEGATIVE_INFINITY;
   readonly #retryTimeoutMs: number;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #wait: { readonly forMs: number; readonly untilMs: number } | undefined;
   #wroteAtMs: number;
   #wakingUntilMs = Number.NEGATIVE_INFINITY;
   readonly #dead: DeadServers;
@@ -125,7 +126,8 @@ export class MapHolder {
 
   /** How long this client's operations retry while too few replicas answer. It shrinks when replicas prove to be dead. */
   get retryTimeoutMs(): number {
-    const usualMs = this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
+    const givenMs = this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
+    const usualMs = Math.max(givenMs, this.#waitMs());
     const stallMs = this.#stallMs();
     return stallMs > usualMs && !this.#areTooManyDead() ? stallMs : usualMs;
   }
@@ -181,7 +183,21 @@ export class MapHolder {
 
   /** The default timeout of a step, used if the caller has given none. */
   get budgetMs(): number {
-    return Math.max(OPERATION_BUDGET_MS, this.retryTimeoutMs);
+    return Math.max(OPERATION_BUDGET_MS + this.#waitMs(), this.retryTimeoutMs);
+  }
+
+  /** See Client.waitForNodes. */
+  waitForNodes(forMs: number): void {
+    this.#wait = { forMs, untilMs: this.#runtime.clock.monotonicMs() + forMs };
+  }
+
+  get waitsForNodes(): boolean {
+    return this.#waitMs() > 0;
+  }
+
+  /** The length of the whole wait while it lasts, and then 0. So all operations stop retrying at the same moment. */
+  #waitMs(): number {
+    return this.#wait !== undefined && this.#runtime.clock.monotonicMs() < this.#wait.untilMs ? this.#wait.forMs : 0;
   }
 
   /** This client's identity and permissions. Undefined if the cluster has no authentication. */

@@ -1,8 +1,10 @@
+import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.ts";
 import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
-import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../core/limits.ts";
-import { type ListEntry, ListKind, type NameEntry } from "../../core/wire/messages.ts";
+import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX, RETRY_MAX_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type ListEntry, ListKind, type ListReply, type ListRequest, type NameEntry } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
@@ -15,6 +17,7 @@ export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: s
 export interface ListingPorts {
   readonly superNodes: SuperNodes;
   readonly holder: MapHolder;
+  readonly runtime: Runtime;
 }
 
 export interface ListingOptions extends ListOptions {
@@ -79,7 +82,7 @@ export class Listing implements AsyncIterable<ListEntry> {
         kind: this.#kind,
         ...(isTrash && !withEmpty && node === 0 && { restorable: true, withoutMoved: !withMoved }),
       };
-      const page = await this.#ports.superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
+      const page = await this.#page(request, reachMs);
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;
@@ -89,6 +92,15 @@ export class Listing implements AsyncIterable<ListEntry> {
       left -= page.entries.length;
       after = page.entries.at(-1)?.path ?? after;
       more = page.more && page.entries.length > 0;
+    }
+  }
+
+  async #page(request: ListRequest, reachMs: number | undefined): Promise<ListReply> {
+    const { superNodes, holder } = this.#ports;
+    for (;;) {
+      const page = await superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
+      if (page.incomplete === "" || request.eventual || !holder.waitsForNodes) return page;
+      await sleep(this.#ports.runtime.timers, RETRY_MAX_MS);
     }
   }
 }

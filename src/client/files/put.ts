@@ -5,6 +5,7 @@ import { formatDuration } from "../../core/base/units.ts";
 import { type Feature, hasFeature } from "../../core/cluster/levels/features.ts";
 import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../core/limits.ts";
 import type { Version } from "../../core/wire/messages.ts";
+import { waitForReplicas } from "../admin/answering.ts";
 import { checkedHeaders } from "../check-options.ts";
 import { type UploadedContent, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
@@ -74,6 +75,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
 /** Refuses a put before its bytes are sent. @throws QdfsError BAD_USAGE, WRONG_STATE */
 export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOptions): Promise<void> {
   checkOptions(ports, options);
+  if (options.ack !== undefined && ports.holder.waitsForNodes) await waitForReplicas(ports, path, options.ack);
   const feature = neededFeature(path, options);
   if (feature !== undefined && !hasFeature(ports.holder.map, feature))
     await requireFeature(ports, feature, `${path} can be stored`);

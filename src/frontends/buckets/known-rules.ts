@@ -50,7 +50,11 @@ export class KnownRules {
     const nowMs = this.#clock.monotonicMs();
     if (last !== undefined && nowMs < last.untilMs) return last;
     const isBound = hasBindingRule(last?.settings);
-    const timeoutMs = isBound ? budgetMs : Math.min(OPTIONAL_READ.timeoutMs, Math.ceil(budgetMs * OPTIONAL_READ.share));
+    // A write that waits for restarting DataNodes must wait for its rules, too, or it would bypass them.
+    const timeoutMs =
+      isBound || this.#client.waitsForNodes
+        ? budgetMs
+        : Math.min(OPTIONAL_READ.timeoutMs, Math.ceil(budgetMs * OPTIONAL_READ.share));
     const reading = this.#reading.get(bucket) ?? this.#refresh(bucket, last, timeoutMs);
     this.#reading.set(bucket, reading);
     // While the settings stay unreadable, a busy writer does not wait for each new attempt.
