@@ -236,3 +236,17 @@ test("an event log opens unchanged or empty, whichever page is damaged", () => {
     expect(found).toEqual(reasons.length > 0 ? [] : events);
   }
 });
+
+test("a request that outlasts the shutdown is told so, and finds neither a bug nor damage", () => {
+  const store = new ReplaceableCatalogue(catalogueWith(3), undefined, { monotonicMs: () => 0 });
+  store.close();
+  const uses = [
+    () => namesOf(store, "/"),
+    () => store.entry("/a"),
+    () => store.usage("/"),
+    () => store.changes(0, 0, 1),
+    () => store.clear(),
+  ];
+  for (const use of uses) expect(use).toThrow("the server is stopping");
+  expect(store.damage).toBeUndefined();
+});

@@ -288,6 +288,7 @@ export class Database {
       this.#guard?.beforeTransaction(); // the work may have waited for the volume
       this.#commit.run();
     } catch (error) {
+      this.#requireOpen();
       // After some disk errors, SQLite has already rolled back.
       if (this.#driver.inTransaction) this.#rollback.run();
       const failure = storageFailure(error, this.path);
@@ -463,8 +464,14 @@ export class Database {
     try {
       return read();
     } catch (error) {
+      this.#requireOpen();
       throw storageFailure(error, this.path);
     }
+  }
+
+  /** A request that was waiting for another server may continue after its own server has closed its databases. */
+  #requireOpen(): void {
+    if (!this.#driver.open) throw new QdfsError("SHUTTING_DOWN", `the server is stopping, and has closed ${this.path}`);
   }
 
   /** True if the write-ahead log has at least this many bytes or is old, and no other program is copying the database. */
