@@ -16,6 +16,8 @@ const Progress = v.object({
   since: v.string(),
   /** The webhook has accepted every change before this position. A gateway that does not know `refused` resumes here. */
   position: v.string(),
+  /** The time of the oldest change that is being sent, for `qdfs doctor`. */
+  waitingSinceMs: v.optional(v.number()),
   /**
    * The webhook has also accepted the changes before this later position, except for `count` objects. `objects` may list fewer.
    */

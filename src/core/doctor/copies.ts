@@ -12,7 +12,7 @@ import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { wayOf } from "./launch.ts";
-import { answering, filesIn, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
+import { answering, filesIn, formatPartitionCount, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
 import { recordFindings } from "./records.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
@@ -47,7 +47,8 @@ export function copyFindings(observations: Observations): readonly DoctorFinding
 /** `12 partitions (1,034 files)`. Without a SuperNode the number of files is unknown. */
 function formatPartition(observations: Observations, partitions: readonly number[]): string {
   const files = filesIn(observations, partitions);
-  const count = formatMany(partitions.length, "partition");
+  const count = formatPartitionCount(observations, partitions.length);
+  if (observations.isBrief) return files ? formatFiles(files) : count;
   return files === undefined ? count : `${count} (${formatFiles(files)})`;
 }
 
@@ -62,7 +63,7 @@ function unavailable(
   const found: DoctorFinding[] = [];
   const below = (kind: string, partitions: readonly number[], words: string, hints: readonly string[]): void => {
     if (partitions.length === 0) return;
-    const examples = partitions.map((partition) => formatReplicaSet(observations, partition, live));
+    const examples = [...new Set(partitions.map((partition) => formatReplicaSet(observations, partition, live)))];
     found.push(finding(kind, "critical", `${formatPartition(observations, partitions)} ${words}`, { examples, fix: hints }));
   };
   const answer = brokenLinks(observations.map, live).size === 0 ? "answer" : "answer each other";
@@ -74,9 +75,10 @@ function unavailable(
   ]);
   below("unreadable", unreadable, "cannot be read: fewer replicas answer than a read needs", fix);
   // The files are not counted, because a SuperNode that has started since the failure does not know them.
+  const count = formatPartitionCount(observations, lost.length);
   if (lost.length > 0)
     found.push(
-      finding("no-copy", "critical", `no replica of ${formatMany(lost.length, "partition")} answers`, {
+      finding("no-copy", "critical", `no replica ${observations.isBrief ? `answers for ${count}` : `of ${count} answers`}`, {
         count: lost.length,
         fix,
       }),
@@ -89,13 +91,13 @@ function fullOf({ map }: Observations, live: ReadonlySet<NodeNumber>): readonly 
   return map.nodes.filter(({ number, full }) => full && live.has(number)).map(({ number }) => number);
 }
 
-function formatReplicaSet({ map }: Observations, partition: number, live: ReadonlySet<NodeNumber>): string {
+function formatReplicaSet({ map, isBrief }: Observations, partition: number, live: ReadonlySet<NodeNumber>): string {
   const sets = map.partitions[partition]?.sets ?? [];
   const words = sets.map(({ nodes, w, r }) => {
     const there = nodes.filter((node) => live.has(node)).length;
     return `${there} of ${nodes.length} replicas answer (${nodeList(nodes)}), w=${w}, r=${r}`;
   });
-  return `partition ${partition}: ${words.join("; new set: ")}`;
+  return (isBrief ? "" : `partition ${partition}: `) + words.join("; new set: ");
 }
 
 function awayCopies(
@@ -224,11 +226,10 @@ function sameNames({ files }: Observations): readonly DoctorFinding[] {
 /** What the failure of `name` would cost in addition, in words; empty if nothing. */
 function formatExposure(observations: Observations, name: string, outcome: Outcome): string {
   const { unreadable, unwritable, mayLose, lost, fewShards } = outcome;
+  const where = observations.isBrief ? "" : ` in ${formatMany(fewShards.length, "partition")}`;
   const parts = [
     ...(lost.length > 0 ? [`the last copy of ${formatPartition(observations, lost)} would be lost`] : []),
-    ...(fewShards.length > 0
-      ? [`large files would lack shards in ${formatMany(fewShards.length, "partition")}, and be lost`]
-      : []),
+    ...(fewShards.length > 0 ? [`large files would lack shards${where}, and be lost`] : []),
     ...(mayLose.length > lost.length ? [`the latest writes to ${formatPartition(observations, mayLose)} could be lost`] : []),
     ...(unreadable.length > 0 ? [`${formatPartition(observations, unreadable)} could not be read`] : []),
     ...(unwritable.length > 0 ? [`${formatPartition(observations, unwritable)} could not be written`] : []),

@@ -28,7 +28,7 @@ import { backupFindings } from "./store-backups.ts";
 import { trashFindings } from "./trash.ts";
 import { unservedDirectoryFindings } from "./unserved-directory.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
-import { webhookFindings, webhookFormatFindings } from "./webhooks.ts";
+import { overdueWebhookFindings, webhookFindings, webhookFormatFindings } from "./webhooks.ts";
 import { windowFindings } from "./windows.ts";
 import { workerFindings } from "./workers.ts";
 
@@ -62,6 +62,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     pausedRuleFindings,
     bucketNameFindings,
     webhookFindings,
+    overdueWebhookFindings,
     webhookFormatFindings,
     mirrorFindings,
     backupFindings,

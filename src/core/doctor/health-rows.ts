@@ -1,11 +1,19 @@
 /** One row for each server: its state, and what its failure would cost. */
+
 import { nodeName } from "../base/ids.ts";
 import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { isMajority } from "../cluster/map/supernodes.ts";
 import { NodeState } from "../wire/messages.ts";
 import { exposures, hostExposures, type Outcome } from "./exposure.ts";
-import { answering, filesIn, ledStatus, type Observations, type ServerObservation } from "./observations.ts";
+import {
+  answering,
+  filesIn,
+  formatPartitionCount,
+  ledStatus,
+  type Observations,
+  type ServerObservation,
+} from "./observations.ts";
 import { observedSuperNodes } from "./supernodes.ts";
 
 export interface HealthRow {
@@ -66,7 +74,7 @@ export function healthRows(observations: Observations): readonly HealthRow[] {
       usedBytes: known ? status.usedBytes : null,
       capacityBytes: known ? status.capacityBytes : null,
       freeBytes: known ? status.freeBytes : null,
-      ifItDied: exposure === undefined ? { ...NOTHING, words: "-" } : costOf(exposure),
+      ifItDied: exposure === undefined ? { ...NOTHING, words: "-" } : costOf(observations, exposure),
     };
   });
   return [...superNodes, ...nodes];
@@ -78,7 +86,7 @@ export function hostRows(observations: Observations): readonly HostRow[] {
     hostId: exposure.hostId,
     nodes: exposure.nodes.map(nodeName),
     ifItDied: {
-      ...costOf(exposure),
+      ...costOf(observations, exposure),
       unreadableFiles: filesIn(observations, exposure.unreadable) ?? null,
       unwritableFiles: filesIn(observations, exposure.unwritable) ?? null,
     },
@@ -93,7 +101,7 @@ function formatSuperNodeLoss(observations: Observations, { address }: ServerObse
   return isMajority(observations.map, (number) => left.includes(number)) ? "none" : "none, but the cluster cannot change";
 }
 
-function costOf(outcome: Outcome): Cost {
+function costOf(observations: Observations, outcome: Outcome): Cost {
   const { unreadable, unwritable, mayLose, lost } = outcome;
   return {
     unreadable: unreadable.length,
@@ -101,12 +109,12 @@ function costOf(outcome: Outcome): Cost {
     mayLose: mayLose.length,
     lost: lost.length,
     fewShards: outcome.fewShards.length,
-    words: formatOutcome(outcome),
+    words: formatOutcome(observations, outcome),
   };
 }
 
-/** Counts partitions. The findings give the details. */
-function formatOutcome({ unreadable, unwritable, mayLose, lost, fewShards }: Outcome): string {
+/** Counts partitions, or in a brief report names only the worst effect. The findings give the details. */
+function formatOutcome(observations: Observations, { unreadable, unwritable, mayLose, lost, fewShards }: Outcome): string {
   const parts = [
     [lost, "lost"],
     [fewShards, "with too few shards"],
@@ -114,6 +122,9 @@ function formatOutcome({ unreadable, unwritable, mayLose, lost, fewShards }: Out
     [unwritable, "unwritable"],
     [mayLose, "may lose writes"],
   ] as const;
+  const worst = parts.find(([partitions]) => partitions.length > 0);
+  if (observations.isBrief && worst)
+    return worst[0] === fewShards ? "large files lost" : `${formatPartitionCount(observations, worst[0].length)} ${worst[1]}`;
   const words = parts.flatMap(([partitions, what]) =>
     partitions.length > 0 ? [`${formatCount(partitions.length)} ${what}`] : [],
   );

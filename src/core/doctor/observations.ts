@@ -4,6 +4,7 @@
  */
 
 import type { NodeNumber, Path } from "../base/ids.ts";
+import { formatMany } from "../base/units.ts";
 import type { LeftoverBucket } from "../bucket-settings/leftover.ts";
 import { alarmAbout } from "../cluster/health/alarm.ts";
 import type { BackupStatus } from "../cluster/health/backup-status.ts";
@@ -98,7 +99,18 @@ export interface WebhookRefusals {
   readonly objects: readonly { readonly key: string; readonly status: number }[];
 }
 
+/** The oldest change in a bucket that a webhook has not been notified of. */
+export interface WebhookDelay {
+  readonly webhook: string;
+  readonly bucket: string;
+  readonly delayMs: number;
+  /** Whether a gateway is trying to deliver it. */
+  readonly isServed: boolean;
+}
+
 export interface Observations {
+  /** The report is for people who need not know partitions, so it counts only files. */
+  readonly isBrief?: boolean;
   /** When the observations were collected, by our own clock, Unix epoch. */
   readonly wallMs: number;
   /** The newest map that any server has, with what the DataNodes say about themselves. */
@@ -175,6 +187,7 @@ export interface Observations {
   readonly inheritsWebhookFormat?: boolean | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
+  readonly webhookDelays?: readonly WebhookDelay[] | undefined;
   /** The mirrors that copy buckets into this cluster. Undefined: unknown. */
   readonly mirrors?: readonly MirrorStatus[] | undefined;
   /** The targets of `qdfs backup --to`. Undefined: unknown. */
@@ -247,3 +260,10 @@ export type UnfinishedRestore = {
   readonly from: string[];
   readonly generation: number;
 };
+
+/** `12 partitions`, or in a brief report the share of the files that they hold. */
+export function formatPartitionCount({ map, isBrief }: Observations, count: number): string {
+  if (!isBrief) return formatMany(count, "partition");
+  if (count >= map.partitions.length) return "all files";
+  return `about ${Math.min(99, Math.ceil((100 * count) / map.partitions.length))}% of the files`;
+}

@@ -1,5 +1,5 @@
 /** Findings about webhooks. */
-import { formatMany } from "../base/units.ts";
+import { formatDuration, formatMany } from "../base/units.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
@@ -18,4 +18,17 @@ export function webhookFormatFindings({ inheritsWebhookFormat }: Observations): 
   const what = "the webhooks of MINIO_NOTIFY_WEBHOOK_* get Amazon's records, as in qdfs 0.4.0, and not MinIO's";
   const advice = "Restart each server once with `--webhook-format minio` to switch, or with `--webhook-format aws` to keep them";
   return [finding("webhook-format", "note", `${what}. ${advice}`)];
+}
+
+/** A restart of a web server or of a gateway delays notifications for less than this. */
+const OVERDUE_MS = 3_600_000;
+
+export function overdueWebhookFindings({ webhookDelays = [] }: Observations): readonly DoctorFinding[] {
+  const overdue = webhookDelays.filter(({ delayMs }) => delayMs >= OVERDUE_MS);
+  return overdue.map(({ webhook, bucket, delayMs, isServed }) => {
+    const what = `notifications of the bucket ${bucket} have waited for the webhook ${webhook} for ${formatDuration(delayMs)}`;
+    const risk = "They are lost when the versions that they report expire";
+    const advice = isServed ? "Check its web server and the gateway's log" : "Start a gateway that has this webhook";
+    return finding("webhook-overdue", "warning", `${what}. ${risk}. ${advice}, or remove the bucket's rules for it`);
+  });
 }

@@ -11,13 +11,13 @@ export const SERVER_COLUMNS: readonly Column<HealthRow>[] = [
   { title: "clock", cell: formatClock, right: true },
   { title: "used", cell: ({ usedBytes }) => (usedBytes === null ? "-" : formatSize(usedBytes)), right: true },
   { title: "free", cell: ({ freeBytes }) => (freeBytes === null ? "-" : formatSize(freeBytes)), right: true },
-  { title: "impact if it fails, in partitions", cell: ({ ifItDied }) => ifItDied.words },
+  { title: "impact if it fails", cell: ({ ifItDied }) => ifItDied.words },
 ];
 
 export const MACHINE_COLUMNS: readonly Column<HostRow>[] = [
   { title: "machine", cell: ({ hostId }) => hostId },
   { title: "DataNodes", cell: ({ nodes }) => nodes.join(", ") },
-  { title: "impact if it fails, in partitions", cell: ({ ifItDied }) => ifItDied.words },
+  { title: "impact if it fails", cell: ({ ifItDied }) => ifItDied.words },
 ];
 
 /** The server's clock, relative to this machine's. */

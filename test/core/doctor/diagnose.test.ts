@@ -455,3 +455,26 @@ describe("the diagnosis", () => {
     expect(rows[2]).toMatchObject({ version: null, clockAheadMs: null });
   });
 });
+
+test("a brief report counts files instead of partitions", () => {
+  for (const world of [{ dead: [2] }, { dead: [1, 2, 3] }, { dead: [2], headless: true }]) {
+    const brief = { ...observationsOf(world), isBrief: true };
+    expect(diagnose(brief).map(({ kind }) => kind)).toEqual(diagnose(observationsOf(world)).map(({ kind }) => kind));
+    expect(
+      diagnose(brief)
+        .flatMap(({ what, examples }) => [what, ...examples])
+        .join(),
+    ).not.toContain("partition");
+  }
+  expect(healthRows({ ...observationsOf({ dead: [2] }), isBrief: true })[1].ifItDied.words).toBe(
+    "about 50% of the files unreadable",
+  );
+});
+
+test("a webhook is reported once its notifications have waited for an hour", () => {
+  const after = (minutes) => {
+    const webhookDelays = [{ webhook: "index", bucket: "photos", delayMs: minutes * 60_000, isServed: true }];
+    return diagnose({ ...observationsOf({}), webhookDelays }).filter(({ what }) => what.includes("webhook index"));
+  };
+  expect([after(59), after(60)]).toMatchObject([[], [{ kind: "webhook-overdue", severity: "warning" }]]);
+});

@@ -1,11 +1,12 @@
 /** Buckets notify webhooks: real gateways, a real cluster, and a real web server that is away for a while. */
 
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
-import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
+import { overdueWebhookFindings, webhookFindings } from "../../../src/core/doctor/webhooks.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
+import { webhookDelays } from "../../../src/frontends/s3/webhooks/delays.ts";
 import { webhookRefusals } from "../../../src/frontends/s3/webhooks/refusals.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
@@ -73,6 +74,7 @@ const BUCKETS: Readonly<Record<string, readonly Rule[]>> = {
   moved: [{}],
   away: [{}, { arn: "arn:minio:sqs::other-one:webhook" }],
   refused: [{}],
+  late: [{}],
   picky: [{}],
 };
 
@@ -219,6 +221,27 @@ test("while a webhook is away, others go on, and it misses nothing, although the
   );
   await until(async () => (await metrics()).includes('qdfs_webhook_delay_seconds{webhook="index"} 0\n'));
 });
+
+test.if(LONG)(
+  "the doctor names a webhook whose notifications are overdue, whether its web server or its gateway is away",
+  async () => {
+    const delays = async () =>
+      (await webhookDelays(s3.client, new Buckets(s3.client, realRuntime()))).filter(({ bucket }) => bucket === "late");
+    await s3.gateway.drain();
+    await s3.client.put("/late/a", Buffer.from("1"));
+    await until(async () => (await delays()).length > 0);
+    await receiver.stop();
+    s3.gateway = await s3.serve();
+    await until(async () => (await delays())[0]?.isServed === true);
+    expect(overdueWebhookFindings({ webhookDelays: await delays() })).toEqual([]);
+    {
+      using _ = spyOn(s3.client, "freshTimeMs").mockResolvedValue(Date.now() + 2 * 3_600_000);
+      expect(overdueWebhookFindings({ webhookDelays: await delays() })[0].what).toContain("waited for the webhook index for 2");
+    }
+    receiver.start();
+    await until(async () => (await delays()).length === 0);
+  },
+);
 
 test("what a webhook refuses is sent again, and a redirection is a refusal", async () => {
   receiver.status = 302;

@@ -28,6 +28,7 @@ import { allPolicies, lapsedPolicies, type PolicyReader } from "../../iam/policy
 import { publicWrites } from "../../iam/reach/public.ts";
 import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
 import { usersProblem } from "../../iam/users/account.ts";
+import { webhookDelays } from "../../s3/webhooks/delays.ts";
 import { inheritsWebhookFormat } from "../../s3/webhooks/formats.ts";
 import { webhookRefusals } from "../../s3/webhooks/refusals.ts";
 
@@ -77,6 +78,7 @@ export async function examineSettings(
     usersProblem: await usersProblem(client, runtime),
     inheritsWebhookFormat: await inheritsWebhookFormat(client),
     provisionProblems: await provisionProblems(client),
+    webhookDelays: await webhookDelays(client, lister),
     refusals: await webhookRefusals(client, runtime, lister),
   };
 }

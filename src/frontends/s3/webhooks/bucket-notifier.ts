@@ -71,11 +71,11 @@ export class BucketNotifier {
   }
 
   get progress(): Omit<Progress, "since"> {
-    const { position } = this.#events;
+    const { position, oldestMs: waitingSinceMs } = this.#events;
     const count = this.#refused.size;
     return count === 0
-      ? { position }
-      : { position: this.#beforeRefused, refused: { position, count, objects: this.#refused.list() } };
+      ? { position, waitingSinceMs }
+      : { position: this.#beforeRefused, waitingSinceMs, refused: { position, count, objects: this.#refused.list() } };
   }
 
   get refusedCount(): number {

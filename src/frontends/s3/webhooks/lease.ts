@@ -84,7 +84,7 @@ const SHORTENINGS: readonly ((progress: Progress) => Progress)[] = [
     ...rest,
     ...(refused && { refused: { ...refused, objects: refused.objects.slice(0, EXAMPLES_MAX) } }),
   }),
-  ({ since, position }) => ({ since, position }),
+  ({ since, position, waitingSinceMs }) => ({ since, position, waitingSinceMs }),
   // Without bookmarks, only the SuperNode that issued a position can continue it.
   ({ since, position }) => ({ since, position: withoutBookmarks(position) }),
 ];
