@@ -1,4 +1,5 @@
 /** Links with which anybody can fetch one file for a while: presigned URLs of a gateway. Nothing is stored. */
+
 import { sign } from "aws4";
 import type { Client } from "../../../client/client.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
@@ -6,8 +7,12 @@ import { formatDuration } from "../../../core/base/units.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import { S3_PRESIGNED_SEC_MAX } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { contentTypeOf } from "../../s3-protocol/attributes.ts";
 import type { AccessKey } from "./open-keys.ts";
 import { S3Keys } from "./s3-keys.ts";
+
+/** How much of a text file is read to recognize its encoding. */
+const SAMPLE_BYTES = 64 * 1024;
 
 export interface WantedLink {
   readonly path: string;
@@ -39,7 +44,7 @@ export async function shareLink(
   if (lifetimeSec < 1 || lifetimeSec > S3_PRESIGNED_SEC_MAX)
     throw new QdfsError("BAD_USAGE", `a link lasts from 1 s to ${formatDuration(S3_PRESIGNED_SEC_MAX * 1_000)}`);
   if (!/^[\w.-]+$/.test(region)) throw new QdfsError("BAD_USAGE", `${JSON.stringify(region)} is not a region, such as us-east-1`);
-  await client.stat(path);
+  const { version } = await client.stat(path);
   const segments = path.split("/");
   const [, bucket = "", name] = segments;
   if (name === undefined || bucket === "")
@@ -54,10 +59,25 @@ export async function shareLink(
   const { accessKey, secretKey } =
     session ?? (ofUser && key) ?? (await new S3Keys(client, runtime).forLink(key, bucket, untilMs));
   const date = new Date(fromMs).toISOString().replace(/[-:]|\.\d+/g, "");
-  const target = `${uriEncoded(path, "/")}?X-Amz-Date=${date}&X-Amz-Expires=${lifetimeSec}`;
+  const type = contentTypeOf(path, version);
+  const label = (await lacksUtf8Label(client, path, type, version.sizeBytes))
+    ? `&response-content-type=${uriEncoded(`${type};charset=utf-8`)}`
+    : "";
+  const target = `${uriEncoded(path, "/")}?X-Amz-Date=${date}&X-Amz-Expires=${lifetimeSec}${label}`;
   const request = { service: "s3", region, method: "GET", host, path: target, signQuery: true };
   const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken: session?.sessionToken };
   return { url: origin + sign(request, credentials).path, untilMs };
+}
+
+/**
+ * Whether the file is UTF-8 text whose content type names no charset. Browsers would show it in a legacy encoding. HTML, XML and
+ * CSS declare their encoding themselves.
+ */
+async function lacksUtf8Label(client: Client, path: string, type: string, sizeBytes: number): Promise<boolean> {
+  if (sizeBytes === 0 || !/^text\/(?!html$|xml$|css$)[\w.+-]+$/i.test(type)) return false;
+  const { body } = await client.get(path, { range: { start: 0, end: SAMPLE_BYTES - 1 } });
+  const sample = Buffer.concat(await Array.fromAsync(body));
+  return !new TextDecoder().decode(sample, { stream: sizeBytes > SAMPLE_BYTES }).includes("\uFFFD");
 }
 
 /** @throws QdfsError BAD_USAGE */
