@@ -44,6 +44,7 @@ import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
 import { withOperatorAdvice } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
+import { accountCatchUp, postponeUnknownKey } from "./membership/new-accounts.ts";
 import { reachableHost, requireReachableHost } from "./membership/own-address.ts";
 import { knownSuperNodes, retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";
 import { beginIncarnation } from "./replica/witness.ts";
@@ -151,6 +152,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const serving = withClusterTime(runtime, () => timeMs());
     const trust = new Trust(serving, keys, audit);
     const { gate, credentials } = trust;
+    gate?.onUnknown(postponeUnknownKey);
     const doubted = store.diskState.map && !trust.knowIfSigned(store.diskState.map) ? store.diskState.map : undefined;
 
     const late = new StartupGate(runtime);
@@ -233,6 +235,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     dataDir.saveFingerprint();
     const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
     timeMs = () => node.timeMs();
+    gate?.onUnknown(accountCatchUp(runtime.timers, supernodes, node));
     late.serve(node);
     grpc.setServing(true);
     node.start();

@@ -102,6 +102,10 @@ export class AccessKeys {
   /** Reads the keys again if they are older than a second. */
   async refresh(): Promise<void> {
     if (this.#clock.monotonicMs() < this.#untilMs) return;
+    await this.#readShared();
+  }
+
+  async #readShared(): Promise<void> {
     this.#refreshing ??= this.#readAgain().finally(() => {
       this.#refreshing = undefined;
     });
@@ -119,6 +123,13 @@ export class AccessKeys {
     const keys = await this.#read(OPERATION_BUDGET_MS);
     // A read that has ended meanwhile may be the newer one.
     if (this.#keys === before) this.#adopt(keys);
+  }
+
+  /** Reads the keys now, however recently they were read. Returns false if the cluster does not answer. */
+  async refreshNow(): Promise<boolean> {
+    await this.#refreshing; // it may have been answered before a key was created
+    await this.#readShared();
+    return this.#lastRead !== "failed";
   }
 
   /** Whether the cluster refuses the gateway's own token. It asks now, unless the last attempt has recently failed. */

@@ -1,6 +1,8 @@
 /** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these or of a provider. */
 
+import { freshRun } from "../../core/base/concurrency/fresh-run.ts";
 import { signingTimeMs } from "../../core/cluster/time/running-time.ts";
+import { RETRY_BASE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
 import { noSuchKey, type Secrets, type VerifiedSignature } from "../s3-protocol/secrets.ts";
@@ -38,6 +40,7 @@ export class Callers {
   readonly #owners: Owners;
   readonly #runtime: Runtime;
   readonly #sessions: Sessions;
+  readonly #readNewKeys: () => Promise<void>;
   #users: UsersOfAccount | undefined;
 
   constructor(keys: AccessKeys, owners: Owners, runtime: Runtime, providers: readonly ProviderConfig[] = []) {
@@ -45,6 +48,10 @@ export class Callers {
     this.#owners = owners;
     this.#runtime = runtime;
     this.#sessions = new Sessions(keys, runtime.clock);
+    this.#readNewKeys = freshRun(runtime.timers, RETRY_BASE_MS, async () => {
+      if (await keys.refreshNow()) return;
+      throw new S3Error("ServiceUnavailable", "This gateway does not know the access key, and cannot read the newest keys now.");
+    });
     const source: UserSource = {
       users: () => this.usersOfCurrentAccount(),
       register: () => this.register,
@@ -55,11 +62,11 @@ export class Callers {
   }
 
   /**
-   * `verify` checks the signature of a request, and may run twice.
+   * `verify` checks the signature of a request, and may run several times.
    * @throws S3Error as `verify`; InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
    */
   authenticate(nowMs: number, verify: (secrets: Secrets) => VerifiedSignature | undefined): Promise<Authentication> {
-    return this.#withUsers(undefined, (users) => {
+    return this.#withNewKeys(undefined, (users) => {
       let identity: Identity | undefined;
       const signed = verify((accessKey, token) => {
         identity = this.#identify(accessKey, token, nowMs, users);
@@ -129,6 +136,17 @@ export class Callers {
     return token !== undefined && isOfProvider
       ? this.sso.identify(accessKey, token, nowMs, users)
       : this.#sessions.identify(accessKey, token, nowMs, users);
+  }
+
+  /** An unknown key may have been created a moment ago, so the keys are read again before it is refused. */
+  async #withNewKeys<Found>(ageMs: number | undefined, find: (users: UserDirectory) => Found): Promise<Found> {
+    try {
+      return await this.#withUsers(ageMs, find);
+    } catch (error) {
+      if (!(error instanceof S3Error) || error.code !== "InvalidAccessKeyId") throw error;
+    }
+    await this.#readNewKeys();
+    return await this.#withUsers(ageMs, find);
   }
 
   /** Tries `find` without reading the users, and reads them only if it does not know the caller. */

@@ -48,6 +48,25 @@ describe("in an open cluster", () => {
     await expect(linkOf(s3, { key })).rejects.toThrow("does not know the key a+b@c");
   });
 
+  test("a new key works at once, although the gateway has just read the keys", async () => {
+    for (const name of ["first", "second", "third"]) {
+      const key = await keys.create({ ...ALL, name });
+      expect((await fetch(await linkOf(s3, { key }))).status).toBe(200);
+      await keys.revoke(name);
+    }
+  });
+
+  test.each([
+    ["text/plain", "utf8", "text/plain;charset=utf-8"],
+    ["", "utf8", "text/markdown;charset=utf-8"],
+    ["text/plain", "latin1", "text/plain"],
+    ["text/plain; charset=koi8-r", "utf8", "text/plain; charset=koi8-r"],
+    ["text/html", "utf8", "text/html"],
+  ] as const)("a link to a file of the type '%s' in %s gives the type %s", async (contentType, encoding, shown) => {
+    await s3.client.put("/photos/a.md", Buffer.from("Grüße", encoding), { contentType });
+    expect((await fetch(await linkOf(s3, { path: "/photos/a.md" }))).headers.get("content-type")).toBe(shown);
+  });
+
   test("a key with limits is refused, and the key of the gateway stays", async () => {
     for (const limit of [{ role: "reader" }, { prefixes: ["/photos"] }, { untilMs: Date.now() + DAY_MS }] as const)
       await expect(keys.create({ ...ALL, name: "limited", ...limit })).rejects.toThrow("this cluster is open");

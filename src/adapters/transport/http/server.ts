@@ -117,8 +117,8 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
           if (peer) guard.proved(peer.address, peer.port);
           return caller;
         };
-        if (hosted && isUpgrade(request, SESSION_TARGET) && self.upgrade(request, { data: socketData(request, identify) }))
-          return undefined;
+        if (hosted && isUpgrade(request, SESSION_TARGET))
+          return openSession(request, gate, () => self.upgrade(request, { data: socketData(request, identify) }));
         if (controlled && isUpgrade(request, POLL_TARGET) && polls.hasRoom && !listener.isRetired(listening)) {
           const data = { ...socketData(request, identify), poll: controlled.forPolls(request, from, gate) };
           if (self.upgrade(request, { data })) return undefined;
@@ -199,6 +199,17 @@ function listen<T>(host: string, port: number, start: () => T): T {
   }
 }
 
+/** Upgrades the request. If its key is unknown, the server first gets the newest accounts. */
+function openSession(
+  request: Request,
+  gate: Gate | undefined,
+  upgrade: () => boolean,
+): Promise<Response | undefined> | Response | undefined {
+  const open = (): Response | undefined =>
+    upgrade() ? undefined : failed(new QdfsError("BAD_REQUEST", "a session needs a WebSocket"));
+  return gate?.catchUpFor?.(request.headers.get("authorization"))?.then(open).catch(failed) ?? open();
+}
+
 function socketData(request: Request, identify: () => Caller): SocketData {
   const authorization = request.headers.get("authorization");
   try {
@@ -260,7 +271,7 @@ function answering(options: HttpServerOptions, controlled: ControlHandler | unde
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
-    if (pathname.startsWith(CONTROL_PREFIX)) await gate?.catchUpFor?.(request.headers.get("authorization"));
+    if (gate) await gate.catchUpFor?.(request.headers.get("authorization"));
     const caller = identify();
     if (isMetrics) return new Response(metrics());
     if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))

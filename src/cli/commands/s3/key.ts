@@ -14,8 +14,7 @@ class KeyCreateCommand extends CreateAccountCommand {
   static override paths = [["key", "create"]];
   static override usage = Command.Usage({
     details: `
-      Creates an access key and a secret key for S3 clients. The secret key is shown only once. Gateways accept the key within a
-      second.
+      Creates an access key and a secret key for S3 clients. The secret key is shown only once. Gateways accept the key at once.
 
       In a secure cluster, a key can be read-only, limited to buckets with --prefix, and limited in time with --ttl. In an open
       cluster, every key may read and write all buckets, so --role reader, --prefix and --ttl are refused.
