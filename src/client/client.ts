@@ -52,7 +52,6 @@ import {
   type Version,
 } from "../core/wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
-import { hasMajorityWithout, hasSuperNode, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { bucketNames } from "./admin/bucket-names.ts";
 import { command, leave, removeAccount, removeSuperNode, vacate } from "./admin/commands.ts";
@@ -73,6 +72,7 @@ import { type CacheGroup, dropCachedSettings } from "./cluster/cache-group.ts";
 import type { AnswerObserver } from "./cluster/peers.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
+import { hasMajorityWithout, hasSuperNode, type IsEnough, untilAnswering } from "./files/answering.ts";
 import { askBucketRules } from "./files/bucket-rules.ts";
 import { remove } from "./files/change.ts";
 import { readChunkAt } from "./files/chunk-at.ts";

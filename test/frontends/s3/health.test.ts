@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
-import { hasMajorityWithout, type IsEnough } from "../../../src/client/admin/answering.ts";
+import { hasMajorityWithout, type IsEnough } from "../../../src/client/files/answering.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { withHealth } from "../../../src/core/cluster/health/health.ts";
 import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";

@@ -1,12 +1,12 @@
 /** A DataNode that was stalled may lack the newest accounts, so it asks a SuperNode before it refuses an unknown key. */
-import { freshRun } from "../../core/base/concurrency/fresh-run.ts";
-import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
-import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS } from "../../core/limits.ts";
-import type { Timers } from "../../core/ports.ts";
-import { SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
-import type { DataNode } from "../datanode.ts";
-import type { SuperNodes } from "./supernodes.ts";
+import { freshRun } from "../core/base/concurrency/fresh-run.ts";
+import { withTimeout } from "../core/base/concurrency/timeout.ts";
+import { ignoreFailure, QdfsError } from "../core/base/errors.ts";
+import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS } from "../core/limits.ts";
+import type { Timers } from "../core/ports.ts";
+import { SUPERNODE_HEDGE_MS } from "../core/routing/hedged-request.ts";
+import type { DataNode } from "./datanode.ts";
+import type { SuperNodes } from "./membership/supernodes.ts";
 
 /** Unlike ACCESS_DENIED, this error makes clients try again. */
 export async function postponeUnknownKey(): Promise<never> {

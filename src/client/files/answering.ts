@@ -9,7 +9,7 @@ import { isMajority, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { DOCTOR_ANSWER_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import type { NodeHealth } from "../../core/wire/messages.ts";
-import type { ReadPorts } from "../files/read.ts";
+import type { ReadPorts } from "./read.ts";
 
 export type IsEnough = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
