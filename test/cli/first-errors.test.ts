@@ -44,6 +44,7 @@ test("a new cluster is suggested only for an address on this machine", () => {
     howToStart(new QdfsError("CLUSTER_UNREACHABLE", "", { isKnown }), [address]);
   expect(advice("127.0.0.1:7000")).toStartWith("`qdfs up` ");
   expect(advice("localhost:7300")).toStartWith("`qdfs up --port 7300` ");
+  expect(advice("localhost:9000")).toMatch(/port of S3.*try --supernode localhost:7000$/);
   expect(advice("127.0.0.1:7000", true)).toStartWith("a cluster ran here before");
   for (const address of ["db:7000", "qdfs1-abc@127.0.0.1:7000"]) expect(advice(address)).not.toContain("qdfs up");
 });
@@ -57,8 +58,8 @@ test("a single copy is suggested only for a new cluster on this machine that it 
 });
 
 test.each([
-  ["put --quorum 2 a /a", "Give it to `qdfs supernode`"],
-  ["bench --quorum=2", "Give it to `qdfs supernode`"],
+  ["put --quorum n=3,w=2,r=2 a /a", "`qdfs quorum set` changes them"],
+  ["bench --read-quorum=2", "--quorum K sets"],
   ["datanode --quorum 2", "Give it to `qdfs supernode`"],
   ["datanode 5003", "datanode takes the port as a flag: --port 5003"],
   ["datanode 127.0.0.1:1", "as a flag: --supernode 127.0.0.1:1"],

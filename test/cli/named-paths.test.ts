@@ -10,7 +10,9 @@ test.each([
   ["mount", "-- / office:/mnt", "not a local path"],
   ["import", "-- s3://b office:/b", "write /b -c office"],
   ["token create", "--prefix=office:/b", "write /b -c office"],
-  ["cp", "-- a.txt office:/b", "looks like a local path"],
+  ["cp", "-- a.txt office:/a office:/b", "looks like a local path"],
+  ["cp", "-- qdfs:/a ofice:b", "looks like a local path"],
+  ["mv", "-- a.txt office:/b", "looks like a local path"],
   ["mv", "-- qdfs:/a /usr/new", "looks like a local path"],
   ["rm", "-- home:/a office:/b", "one cluster"],
 ])("%s %s is refused", async (command, line, text) => {

@@ -88,7 +88,8 @@ export abstract class QdfsCommand extends Command<CommandContext> {
 
 /** A command that talks to a cluster. */
 export abstract class ClientCommand extends QdfsCommand {
-  readonly supernode = Option.String("--supernode", {
+  /** It changes only if the command turns to another store, so that the commands that it suggests go there, too. */
+  supernode = Option.String("--supernode", {
     description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then this machine's \`qdfs server\`, then ${DEFAULT_SUPERNODE})`,
   });
   readonly cluster = Option.String("-c,--cluster", {
@@ -107,11 +108,15 @@ export abstract class ClientCommand extends QdfsCommand {
   protected readonly mutates: boolean = false;
   /** True if the command changes the cluster's configuration rather than files. */
   protected readonly changesCluster: boolean = false;
+  /** True if the command shows the other store on this machine when it has no address and the usual store is stopped. */
+  protected readonly turnsToOtherStore: boolean = false;
 
   /** The token or address of the `qdfs server` on this machine, if the command names no other cluster. */
   #localServer: string | undefined;
   /** Why that token cannot be read. It is thrown only when the command needs the default cluster. */
   #localRefusal: unknown;
+  /** True if nothing selects a cluster, until the command has reached one. */
+  #lacksAddress = false;
   #namedPaths: NamedPaths | undefined;
   #output: Output | undefined;
   /** The reasons for waiting that the user has been told. */
@@ -178,8 +183,9 @@ export abstract class ClientCommand extends QdfsCommand {
     const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
     if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#localServer || !this.#hasNoSavedCluster()) return false;
     try {
-      this.#localServer =
-        (await findChosenAddress()) ?? (await (await import("../../host/supervisor/local-machine.ts")).findLocalToken());
+      const chosen = await findChosenAddress();
+      this.#lacksAddress = chosen === undefined && !process.env.QDFS_SERVER_DIR;
+      this.#localServer = chosen ?? (await (await import("../../host/supervisor/local-machine.ts")).findLocalToken());
       this.#localRefusal = undefined;
       return this.#localServer !== undefined;
     } catch (error) {
@@ -231,7 +237,30 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, CLUSTER_UNREACHABLE
    */
   async connectClient(cluster = this.cluster, own: ClientOptions = {}): Promise<Client> {
-    const addresses = own.addresses ?? this.addresses(cluster);
+    return await this.#amongLocalStores(own.addresses ?? this.addresses(cluster), (addresses) => this.#connectTo(addresses, own));
+  }
+
+  /** Connects with `open`. If the user has selected no cluster, this also points out the other stores on this machine. */
+  async #amongLocalStores<Files>(
+    addresses: readonly string[],
+    open: (addresses: readonly string[]) => Promise<Files>,
+  ): Promise<Files> {
+    const output = this.#output;
+    const isUsual = this.#lacksAddress && addresses.join() === parseAddresses(this.#localServer ?? DEFAULT_SUPERNODE).join();
+    if (!isUsual || output === undefined) return await open(addresses);
+    const { findLocalStores, sayReached, turnToOther } = await import("./local-stores.ts");
+    const [[opened], stores] = await Promise.all([Promise.allSettled([open(addresses)]), findLocalStores(this.timeoutMs())]);
+    if (opened.status === "rejected") {
+      // With --wait, the usual store is expected to start.
+      this.supernode = turnToOther(output, opened.reason, stores, this.turnsToOtherStore && this.wait === undefined);
+      return await open([this.supernode]);
+    }
+    this.#lacksAddress = false;
+    sayReached(output, stores);
+    return opened.value;
+  }
+
+  async #connectTo(addresses: readonly string[], own: ClientOptions): Promise<Client> {
     const options: ClientOptions = {
       addresses,
       onWaiting: (reason, map) =>
@@ -294,7 +323,9 @@ export abstract class ClientCommand extends QdfsCommand {
   async connectFiles(): Promise<FileAccess> {
     const { connectFiles } = await import("../../frontends/files-service/connect.ts");
     const onWarning = (warning: RuleWarning): void => this.warnOfRule(warning);
-    return await connectFiles({ addresses: this.addresses(), timeoutMs: this.timeoutMs(), onWarning });
+    return await this.#amongLocalStores(this.addresses(), (addresses) =>
+      connectFiles({ addresses, timeoutMs: this.timeoutMs(), onWarning }),
+    );
   }
 
   /** Takes the values of the flags that Files cannot serve, by name. @throws QdfsError BAD_USAGE: one is given with --grpc */

@@ -1,17 +1,25 @@
 /** The next command for a user whose cluster is not running, or still has too few DataNodes. */
 import { detailsOf } from "../../core/base/error-details.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { formatMany, isAddress, isLoopback, parseAddress, SUPERNODE_PORT } from "../../core/base/units.ts";
+import { formatAddress, formatMany, isAddress, isLoopback, parseAddress, SUPERNODE_PORT } from "../../core/base/units.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
 
 /** The port of the first DataNode in the manual's examples. */
 const FIRST_NODE_PORT = 5001;
+/** The ports that users know best, and therefore give to --supernode. */
+const OTHER_PORTS: Readonly<Record<number, string>> = { 9000: "S3", 9001: "the console" };
 
 /** How to start the cluster at these addresses, if `error` says that none of its servers answers. */
 export function howToStart(error: unknown, addresses: readonly string[]): string | undefined {
   const { isKnown } = detailsOf(error, "CLUSTER_UNREACHABLE");
   if (isKnown === undefined) return undefined;
+  const [only = "", other] = addresses;
+  const typed = !isKnown && other === undefined && isAddress(only) ? parseAddress(only) : undefined;
+  if (typed !== undefined && typed.port in OTHER_PORTS) {
+    const meant = shellCommand`--supernode ${formatAddress(typed.host, SUPERNODE_PORT)}`;
+    return `${typed.port} is usually the port of ${OTHER_PORTS[typed.port]}, but commands need that of the SuperNode: try ${meant}`;
+  }
   const port = localPort(addresses);
   if (port === undefined) return "start the cluster's servers, or check the address and the firewall";
   const flag = port === SUPERNODE_PORT ? [] : ["--port", String(port)];

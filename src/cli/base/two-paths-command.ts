@@ -59,7 +59,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
   readonly from = Option.Rest({ name: "A", required: 1 });
   readonly to = Option.String({ name: "B" });
 
-  protected override readonly mutates = true;
+  protected override readonly mutates: boolean = true;
 
   /** The time as of which A is read. Undefined means now. */
   protected moment: Moment | undefined;

@@ -35,6 +35,7 @@ export function withAdvice(error: unknown, verb: string, locations: readonly str
 
 function adviceOn(verb: string, locations: readonly string[]): string | undefined {
   if (TAKE_NO_PATHS.includes(verb)) return undefined;
+  if (verb === "cp" && locations.some((location) => parseLocation(location) !== undefined)) return undefined;
   if (["cp", "mv"].includes(verb) && (locations.slice(0, -1).some(existsSync) || isLocal(locations.at(-1) ?? "")))
     return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
   if (verb === "import" || verb === "storage") return undefined; // a URL, or a code as in EC:2, names no cluster

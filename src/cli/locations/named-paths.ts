@@ -6,6 +6,7 @@ import { isExact } from "../../core/base/path.ts";
 import { shellCommand, shellQuote } from "../../core/base/shell.ts";
 import { beforeDashes } from "../parsing/arguments.ts";
 import { parseLocation } from "./clusters.ts";
+import { remoteLookalike } from "./remote-lookalike.ts";
 
 /**
  * What an argument is. A `path` is in a cluster, and may name it. A `plain path` is in the cluster that the flags select. A
@@ -57,6 +58,8 @@ export interface NamedPaths {
   readonly inDefault?: string | undefined;
   /** Another argument, which names no cluster, and therefore is in the one that the command works on. */
   readonly unnamed?: string | undefined;
+  /** Set if one side of `cp` is local. */
+  readonly transfer?: "upload" | "download" | undefined;
 }
 
 /**
@@ -67,7 +70,11 @@ export interface NamedPaths {
 export function withoutClusters(command: string, words: readonly string[]): { words: readonly string[]; named?: NamedPaths } {
   const flags = beforeDashes(words);
   const typed = words.slice(flags.length + 1);
-  const roles: Roles = ROLES[command] ?? ROLES[command.replace(/ .*/, "")] ?? (() => "path");
+  const transfer = command === "cp" ? transferOf(typed) : undefined;
+  const roles: Roles =
+    ROLES[transfer ? { upload: "put", download: "get" }[transfer] : command] ??
+    ROLES[command.replace(/ .*/, "")] ??
+    (() => "path");
   const restoresStore = command === "restore-backup" && flags.some((flag) => /^--(?:from=|activate$)/.test(flag));
   const roleAt = (index: number): Role => (restoresStore ? "plain path" : roles(index, typed.length));
   for (const flag of flags) refuseName(command, PATH_FLAG.exec(flag)?.[1] ?? "", "plain path");
@@ -88,11 +95,21 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
     });
 
   const bare = [...flags, "--", ...typed.map((word, index) => (roleAt(index) === "path" && parseLocation(word)?.path) || word)];
-  if (cluster === undefined) return { words: bare, named: {} };
+  if (cluster === undefined) return { words: bare, named: { transfer } };
   const unnamed = paths.find((_, index) => locations[index] === undefined);
   const inDefault = paths.find((_, index) => locations[index] !== undefined && locations[index].cluster === undefined);
   const named = flags.some((flag) => CLUSTER_FLAG.test(flag)) ? { cluster } : { cluster, inDefault, unnamed };
-  return { words: [`--cluster=${cluster}`, ...bare], named };
+  return { words: [`--cluster=${cluster}`, ...bare], named: { ...named, transfer } };
+}
+
+/** The direction of a `cp` in which all of one side names a cluster, and all of the other side looks local. */
+function transferOf(typed: readonly string[]): NamedPaths["transfer"] {
+  const [sources, target = ""] = [typed.slice(0, -1), typed.at(-1)];
+  const isNamed = (word: string): boolean => parseLocation(word) !== undefined;
+  const isLocal = (word: string): boolean => !isNamed(word) && looksLocal(word);
+  if (isNamed(target) && sources.every(isLocal)) return "upload";
+  // A target such as `ofice:docs` is more likely a mistyped cluster than a new local file.
+  return isLocal(target) && sources.every(isNamed) && remoteLookalike("cp", typed) === undefined ? "download" : undefined;
 }
 
 /** @throws QdfsError BAD_USAGE: the word names a cluster, which its role does not allow */

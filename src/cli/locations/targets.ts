@@ -12,6 +12,12 @@ import { looksLikeFile } from "../../host/sync/collisions.ts";
 import { looksLikeDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
 
+/**
+ * Where `cp` puts a directory: into the target if that is a directory, or with -T under the target's own name. `put` and `get`
+ * use neither rule, because they go only by a trailing slash.
+ */
+export type FolderRule = "into existing" | "as named";
+
 export interface Target {
   readonly path: Path;
   /** The target was written with a trailing `/`. */

@@ -34,7 +34,10 @@ export function quorumAdvice(option: string, typed: readonly string[], flags: re
   if (!isReplicas && !QUORUM_FLAGS.test(option)) return undefined;
   const count = /^[1-9]$/.exec(findValue(option, typed))?.[0] ?? "3";
   const spec = isReplicas ? `majority,n=${count}` : "n=3,w=2,r=2";
-  if (flags.includes("--quorum")) return `--quorum sets the number of replicas and the quorums, as in --quorum ${spec}`;
+  const isForRequests = flags.includes("--quorum") && flags.includes("--grpc");
+  if (isForRequests && !isReplicas) return "--quorum K sets how many replicas this command waits for";
+  if (flags.includes("--quorum") && !isForRequests)
+    return `--quorum sets the number of replicas and the quorums, as in --quorum ${spec}`;
   const subject = isReplicas ? "the number of replicas is part of the quorum, which" : "the quorum";
   return (
     `${subject} belongs to the whole cluster. Give it to \`qdfs supernode\`, \`qdfs up\` or \`qdfs server\` with --quorum, ` +

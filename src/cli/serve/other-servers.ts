@@ -10,6 +10,7 @@ import { isSupervised } from "../../core/doctor/launch.ts";
 import { CONNECT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { MapReply } from "../../core/wire/messages.ts";
+import { askMap } from "../base/ask-map.ts";
 
 /** Where `qdfs up` of 0.5.0 and earlier runs its first DataNode by default. */
 const OLD_UP_DATANODE = "127.0.0.1:7101";
@@ -82,16 +83,6 @@ async function isMember(dataDir: string): Promise<boolean> {
     return Boolean(readIdentity(dataDir)?.clusterId);
   } catch (error) {
     throw fileFailure(error, dataDir);
-  }
-}
-
-async function askMap(runtime: Runtime, address: string): Promise<MapReply> {
-  const { HttpControlDialer } = await import("../../adapters/transport/http/control.ts");
-  const server = new HttpControlDialer(runtime).connect(address);
-  try {
-    return await server.getMap();
-  } finally {
-    server.close();
   }
 }
 

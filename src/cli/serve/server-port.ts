@@ -2,17 +2,12 @@
  * Chooses --port for `qdfs server DIR`. MinIO has no such port, so its users start a second server by changing only --address.
  * A store chooses once. Otherwise the order of the starts would decide which store the commands reach at the default port.
  */
-import { createServer } from "node:net";
 import { SUPERNODE_PORT } from "../../core/base/units.ts";
-import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { isPortFree } from "../../host/supervisor/former-port.ts";
+import { FIRST_PORTS, reserveRange } from "../../host/supervisor/port-ranges.ts";
 import { readChosenPort } from "../../host/supervisor/up-directory.ts";
 import { FIRST_PORT_MAX } from "./up-options.ts";
 
-/** The servers of one store listen on ports in a range of this size. */
-const RANGE_SIZE = 250;
-/** The last range ends below the default port of S3. */
-const RANGES_MAX = 8;
 /** The ports of the SuperNode and of the first DataNode, relative to --port. */
 const OFFSETS: readonly number[] = [0, 80, 101, 181];
 
@@ -35,24 +30,10 @@ export async function choosePort(dataDir: string | undefined, s3: S3Address): Pr
   }
   // A start that is going to fail must not leave a store on unexpected ports.
   if (!s3.isMinios && !(await isPortFree(s3.port, s3.host))) return SUPERNODE_PORT;
-  for (let index = 0; index < RANGES_MAX; index++) {
-    const first = SUPERNODE_PORT + index * RANGE_SIZE;
+  for (const first of FIRST_PORTS) {
     const ports = OFFSETS.map((offset) => first + offset);
     if (ports.includes(s3.port) || !(await reserveRange(first))) continue;
     if ((await Promise.all(ports.map((port) => isPortFree(port)))).every(Boolean)) return first;
   }
   return SUPERNODE_PORT;
-}
-
-/**
- * Keeps servers that start at the same moment from choosing the same free ports. Like a port, an abstract socket of Linux belongs
- * to a network namespace, and is released when its process ends. Returns false if another process has reserved the range.
- */
-async function reserveRange(first: number): Promise<boolean> {
-  if (process.platform !== "linux") return true;
-  return await new Promise((resolve) => {
-    const server = createServer((socket) => socket.destroy());
-    server.on("error", (error) => resolve(systemCodeOf(error) !== "EADDRINUSE"));
-    server.listen(`\0qdfs-ports-${first}`, () => resolve(true)).unref();
-  });
 }

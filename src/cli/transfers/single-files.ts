@@ -34,6 +34,12 @@ export interface SingleFilesOptions extends GetOptions {
   readonly keepsExisting?: boolean;
 }
 
+/** Names the version and the guarantee of a file on stderr, because standard output has its content. */
+export function sayPrinted(output: Output, result: GetResult, elapsedMs?: number): void {
+  if (output.options.json) printAside(JSON.stringify(getRow(result, elapsedMs)));
+  else output.notice(`${typedName(result.path)}@${result.version.version}  ${result.guarantee}`);
+}
+
 export class SingleFiles {
   readonly #client: FileAccess;
   readonly #output: Output;
@@ -46,12 +52,11 @@ export class SingleFiles {
   }
 
   /** Writes a file to standard output. */
-  async print(file: TypedFile): Promise<void> {
+  async print(file: TypedFile, showsGuarantee = false): Promise<void> {
     const beganMs = performance.now();
     const { result } = await this.#find(file);
     for await (const piece of result.passingBody) await this.#output.bytes(piece);
-    if (!this.#output.options.json) return;
-    printAside(JSON.stringify(getRow(result, performance.now() - beganMs)));
+    if (showsGuarantee || this.#output.options.json) sayPrinted(this.#output, result, performance.now() - beganMs);
   }
 
   /** @param isInto `local` is a directory, in which the files keep their names */

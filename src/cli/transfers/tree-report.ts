@@ -18,8 +18,8 @@ type Action = "put" | "get" | "delete" | "skip" | "touch";
 export async function copyTree(
   sides: Sides,
   output: Output,
-  options: CopyTreeOptions,
-  report = new TreeReport(sides, output, options.dryRun === true),
+  options: CopyTreeOptions & { readonly showsGuarantee?: boolean },
+  report = new TreeReport(sides, output, options.dryRun === true, options.showsGuarantee),
 ): Promise<TreeReport> {
   report.begin(sides);
   const progress = startProgress(output, sides.target.locationOf(""), "bytes");
@@ -44,11 +44,14 @@ export class TreeReport implements TreeObserver {
   readonly #irregular: string[] = [];
   readonly #output: Output;
   readonly #isDryRun: boolean;
+  /** The guarantees of the copied files, if the summary is to name them. */
+  readonly #guarantees: Set<string> | undefined;
   /** Directories are not counted. */
   readonly #counts = { files: 0, bytes: 0, skipped: 0, deleted: 0 };
   readonly #beganMs = performance.now();
 
-  constructor(sides: Sides, output: Output, isDryRun: boolean) {
+  constructor(sides: Sides, output: Output, isDryRun: boolean, showsGuarantee = false) {
+    this.#guarantees = showsGuarantee ? new Set() : undefined;
     this.batch = new BatchReport(output);
     this.#sides = sides;
     this.#output = output;
@@ -65,6 +68,7 @@ export class TreeReport implements TreeObserver {
     const { target } = this.#sides;
     this.#counts.files += 1;
     this.#counts.bytes += sizeBytes;
+    if ("guarantee" in row) this.#guarantees?.add(String(row.guarantee));
     const fields = { sizeBytes, ...row, elapsedMs: roundedMs(elapsedMs) };
     if (target.isLocal) this.#say("get", location, fields);
     else this.#say("put", target.locationOf(name), fields);
@@ -118,6 +122,7 @@ export class TreeReport implements TreeObserver {
     const parts = [formatFiles(files), formatSize(bytes)];
     if (skipped > 0) parts.push(`${formatCount(skipped)} unchanged`);
     if (deleted > 0) parts.push(`${formatCount(deleted)} ${this.#isDryRun ? "to delete" : "deleted"}`);
+    if (this.#guarantees?.size) parts.push([...this.#guarantees].sort().join(" or "));
     parts.push(formatDuration(performance.now() - this.#beganMs));
     this.#output.notice(`${this.#isDryRun ? "would be copied: " : ""}${parts.join(", ")}${irregular && `; ${irregular}`}`);
     return this.batch.finish();

@@ -16,10 +16,18 @@ export function conditionLines(result: BenchResult): readonly string[] {
   return [
     `${result.mix}: ${formatMany(clients, "client")} × ${inFlight} in flight${processes}${result.grpc ? " over gRPC" : ""}, ${load}, ${result.durationSec.toFixed(1)} s${warmUp}`,
     `${storeOf(result)}, ${formatSizes(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
+    ...guaranteeLines(result),
     `qdfs ${result.version}, ${result.startedAt}; the bench ran on ${formatMany(machine.cores, "core")} (${machine.cpu}), ${formatSize(machine.memoryBytes)}, ${machine.os}`,
     ...(ended < count ? [`the run ended after ${formatCount(ended)} of ${formatMany(count, "operation")}`] : []),
     ...missing.map(({ message }) => `MISSING: ${message}; the figures only cover the other processes`),
   ];
+}
+
+function guaranteeLines({ requestQuorum }: BenchResult): readonly string[] {
+  if (requestQuorum === undefined) return [];
+  const { replicas, put, get } = requestQuorum;
+  const guarantees = [put && `puts are ${put}`, get && `gets are ${get}`].filter(Boolean).join(", ");
+  return [`--quorum ${replicas}: ${guarantees || "it has no effect, because the run measures neither puts nor gets"}`];
 }
 
 function storeOf({ quorum, s3 }: BenchResult): string {
@@ -54,6 +62,7 @@ export function rowConditions(result: BenchResult, kind: OperationKind): string 
     `${clients * inFlight} in flight${procs === 1 ? "" : ` from ${procs} processes`}${ratePerSec === null ? "" : ` at ${ratePerSec}/s`}`,
     ...(result.grpc ? ["gRPC"] : []),
     ...(quorum ? [`N=${quorum.n} W=${quorum.w} R=${quorum.r}, fsync`] : []),
+    ...(result.requestQuorum ? [`--quorum ${result.requestQuorum.replicas}`] : []),
     ...(result.s3 ? [formatMany(result.s3.endpoints.length, "S3 endpoint")] : []),
     formatMany(machine.cores, "core"),
   ].join(", ");

@@ -30,13 +30,21 @@ const CONDITIONS = [
   "s3",
   "grpc",
   "quorum",
+  "requestQuorum",
   "fsync",
   "machine",
   "version",
 ] as const;
 
 /** Values for results of older versions, which lack these fields. */
-const UNSAID: Readonly<Record<string, unknown>> = { grpc: false, count: null, procs: 1, warmUpSec: 0, keys: "uniform" };
+const UNSAID: Readonly<Record<string, unknown>> = {
+  grpc: false,
+  count: null,
+  requestQuorum: null,
+  procs: 1,
+  warmUpSec: 0,
+  keys: "uniform",
+};
 
 const FIGURES = [
   ["perSec", false],

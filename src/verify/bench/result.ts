@@ -52,6 +52,8 @@ export interface BenchResult extends Origin {
   readonly s3?: S3Description["s3"];
   readonly grpc?: ClusterDescription["grpc"];
   readonly quorum?: ClusterDescription["quorum"];
+  /** Present if the run had --quorum. */
+  readonly requestQuorum?: ClusterDescription["requestQuorum"];
   /** Always true: DataNodes flush before they acknowledge. */
   readonly fsync?: true;
   /** When measuring began, ISO 8601. */

@@ -68,7 +68,7 @@ export async function runBench(target: BenchTarget, plan: BenchPlan, runtime: Ru
     const measured = await run.measure(fleet);
     // S3 has its own check and its own cleanup, in verify/s3.
     if (isS3) return { ...ports.origin, ...conditionsOf(job), s3: described.s3, ...measured };
-    const { grpc, quorum, tombstoneGraceMs } = described;
+    const { grpc, quorum, requestQuorum, tombstoneGraceMs } = described;
     if (plan.cleanup) await run.cleanup();
     if (kept !== undefined) ports.progress?.("checking the answers");
     const check = kept?.judge({ tombstonesErased: runtime.clock.monotonicMs() - startedMs >= tombstoneGraceMs });
@@ -77,6 +77,7 @@ export async function runBench(target: BenchTarget, plan: BenchPlan, runtime: Ru
       ...conditionsOf(job),
       ...(grpc && { grpc }),
       quorum,
+      ...(requestQuorum && { requestQuorum }),
       fsync: true,
       ...measured,
       ...(check === undefined ? {} : { check }),

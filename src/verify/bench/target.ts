@@ -24,7 +24,7 @@ export interface BenchTarget {
   remove(path: Path): Promise<ChangeReceipt>;
   /** Makes an earlier version the current one. */
   restore(path: Path, version: number): Promise<ChangeReceipt>;
-  /** A strong read of the current version. `node` sent the bytes. */
+  /** Reads the current version, with a strong read unless --quorum asks for less. `node` sent the bytes. */
   get(path: Path): Promise<{ readonly version: number | null; readonly node: string; readonly bytes: Uint8Array }>;
   /** Like `get`, but only counts the bytes, which costs the client less. It is used if nobody looks at the content. */
   download?(path: Path): Promise<DownloadReceipt>;
@@ -50,7 +50,15 @@ export interface S3Description {
   readonly directory: string;
 }
 
+/** The value of --quorum, and what it guarantees for the kinds of operation that the run has. */
+export interface RequestQuorum {
+  readonly replicas: number;
+  readonly put?: "linearizable" | "early-ack";
+  readonly get?: "linearizable" | "eventual";
+}
+
 export interface ClusterDescription {
+  readonly requestQuorum?: RequestQuorum | undefined;
   /** Present if all requests go through the gRPC service Files of one server. */
   readonly grpc?: true;
   /** Files of 0.6.0 tells neither the quorum nor the DataNodes. */

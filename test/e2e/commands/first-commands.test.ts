@@ -211,6 +211,27 @@ test.if(canRun && LONG)("a terminal is told to export an address only if that is
   expect(servers.match(/QDFS_SUPERNODE=\S+/g)).toEqual(["QDFS_SUPERNODE=127.0.0.1:7300"]);
 });
 
+test.if(canRun && LONG)("commands name the store that they reach, and only status and doctor turn to another", async () => {
+  await typed(`
+    start qdfs up --nodes 1 --no-s3 --no-console --data qdfs-data/usual
+    usual=$!
+    echo a | qdfs put - /a --wait 2m 2>said
+    exits 1 grep -e --supernode said
+    start qdfs server qdfs-data/other --gateways 1 --no-console
+    await "Give commands"
+    qdfs ls / --supernode 127.0.0.1:7250 --wait 2m 2>said
+    exits 1 grep "Another store" said
+    test "$(qdfs cat /a 2>said)" = a
+    grep "uses the store at 127.0.0.1:7000.*--supernode 127.0.0.1:7250" said
+    test "$(qdfs cat -q /a 2>&1)" = a
+    kill $usual; wait $usual || true
+    qdfs status 2>said
+    grep "shows the store at 127.0.0.1:7250" said
+    qdfs doctor | grep "qdfs --supernode 127.0.0.1:7250"
+    if qdfs put said 2>failed; then exit 1; fi
+    grep -e "--supernode 127.0.0.1:7250" failed`);
+});
+
 test.if(canRun && LONG)("two servers that differ only in --address start together, and keep their ports", async () => {
   const { servers } = await typed(`
     export MINIO_BROWSER=off QDFS_GATEWAYS=1 QDFS_HEALTH_FILE=../health

@@ -1,13 +1,18 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { author } from "../../../host/local/author.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { atFlag } from "../../flags/at-flag.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
 import { followLinks } from "../../locations/links.ts";
 import type { Moment } from "../../locations/moment.ts";
+import type { NamedPaths } from "../../locations/named-paths.ts";
+import { parseTarget } from "../../locations/targets.ts";
 import { onFile, type TypedFile } from "../../locations/typed-files.ts";
+import type { Output } from "../../output/output.ts";
 
 const FOR_DIRECTORIES = "use -r to copy it with everything below";
 
@@ -21,8 +26,12 @@ export class CpCommand extends TwoPathsCommand {
       Copies A to B, as a new version of B. The copy of a large file shares its chunks, so it takes little time and space. If B
       ends with / or is a directory, the copy goes into it under the name of A. A public ACL is not copied.
 
-      A and B are both in the cluster; \`qdfs put\` and \`qdfs get\` copy from and to the local disk. If a source would replace a
-      file of another source, it is left out, and the command fails after it has copied the others.
+      If a source would replace a file of another source, it is left out, and the command fails after it has copied the others.
+
+      A and B are both in the cluster, unless only one of them begins with qdfs: or NAME: of a saved cluster, and the other is
+      local. A path is local if it or its directory exists on this machine; / does not count. The command then uploads like
+      \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name. It treats symbolic links as they
+      do, and does not take --dry-run.
 
       With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
       version 3 of A.
@@ -32,6 +41,8 @@ export class CpCommand extends TwoPathsCommand {
     examples: [
       ["Copy to another name", "$0 cp /report.pdf /report-2024.pdf"],
       ["Copy into another directory", "$0 cp /report.pdf /archive/"],
+      ["Upload a file", "$0 cp report.pdf qdfs:/docs/"],
+      ["Download a file", "$0 cp qdfs:/docs/report.pdf ."],
       ["Copy an earlier version", "$0 cp /report.pdf@3 /report-draft.pdf"],
       ["Copy a whole directory", "$0 cp -r /photos /photos-2024"],
       ["Keep a directory as it was two hours ago", "$0 cp -r --at 2h /photos /photos-before"],
@@ -45,6 +56,32 @@ export class CpCommand extends TwoPathsCommand {
   readonly habitual = compatibilityFlag("-p,--preserve");
 
   protected override readonly participle = "copied";
+  protected override mutates = true;
+  #transfer: NamedPaths["transfer"];
+
+  override setNamedPaths(named: NamedPaths | undefined): void {
+    super.setNamedPaths(named);
+    this.#transfer = named?.transfer;
+    this.mutates = this.#transfer !== "download";
+  }
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.#transfer === undefined) return await super.run(output);
+    if (this.dryRun)
+      throw new QdfsError("BAD_USAGE", "cp takes --dry-run only within a cluster, so nothing was copied", {
+        hint: "`qdfs sync --dry-run` shows what the upload or download of a directory would do",
+      });
+    const { from, to, recursive, force, at } = this;
+    const folders = this.asNamed ? "as named" : "into existing";
+    if (this.#transfer === "download") {
+      const { Download } = await import("../../transfers/download.ts");
+      return await new Download({ locations: [...from, to], recursive, at, folders }).run(this, output);
+    }
+    if (at !== undefined)
+      throw new QdfsError("BAD_USAGE", "--at needs a source in the cluster, because local files have no history");
+    const { Upload } = await import("../../transfers/upload.ts");
+    return await new Upload({ sources: from, recursive, force, folders }).run(this, output, parseTarget(to), { by: author() });
+  }
 
   protected override get refusesDirectory() {
     return this.recursive ? undefined : FOR_DIRECTORIES;

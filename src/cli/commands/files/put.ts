@@ -1,30 +1,17 @@
-import { basename } from "node:path";
 import { Command, Option } from "clipanion";
-import type { FileAccess } from "../../../client/file-access.ts";
-import type { PutOptions, PutResult } from "../../../client/types.ts";
-import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { PutOptions } from "../../../client/types.ts";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { ROOT, typedName } from "../../../core/base/path.ts";
-import { RUN_AGAIN } from "../../../core/base/reporter.ts";
 import { shellQuote } from "../../../core/base/shell.ts";
-import { formatDuration, formatMany, formatSize, parseCount } from "../../../core/base/units.ts";
-import { REPLICAS_MAX } from "../../../core/limits.ts";
 import { author } from "../../../host/local/author.ts";
-import { asLocalFailure } from "../../../host/local/local-failure.ts";
-import { isLocalDirectory, storedName, uploadOptions, withLocalFile } from "../../../host/local/local-source.ts";
-import { ClusterSide } from "../../../host/sync/cluster-side.ts";
-import { refuseCollision } from "../../../host/sync/collisions.ts";
-import { LocalSide } from "../../../host/sync/local-side.ts";
-import { putRow } from "../../../host/sync/transfer-rows.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatibilityFlag, grpcFlag } from "../../flags/options.ts";
+import { parseReplicaCount } from "../../flags/request-quorum.ts";
 import { parseVersionCondition } from "../../flags/version-condition.ts";
 import { defaultTarget, refuseExpandedPattern } from "../../locations/put-target.ts";
-import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../../locations/targets.ts";
+import { parseTarget, type Target } from "../../locations/targets.ts";
 import type { Output } from "../../output/output.ts";
-import { startProgress } from "../../output/progress.ts";
-import { adviseIfInterrupted } from "../../process/signals.ts";
-import { uploadNamed } from "../../transfers/named-uploads.ts";
-import { copyTree, type TreeReport } from "../../transfers/tree-report.ts";
+import { Upload } from "../../transfers/upload.ts";
 
 export class PutCommand extends WriteCommand {
   static override paths = [["put"]];
@@ -79,6 +66,7 @@ export class PutCommand extends WriteCommand {
   readonly ack = Option.String("--ack", {
     description: "K return when K of the N replicas hold the file (default: the cluster's W)",
   });
+  readonly quorum = Option.String("--quorum", { description: "K the same as --ack; it does not change the cluster's quorum" });
   readonly contentType = Option.String("--content-type", {
     description: "TYPE content type, as in text/plain; stored with the version",
   });
@@ -91,19 +79,9 @@ export class PutCommand extends WriteCommand {
   override async run(output: Output): Promise<Exit> {
     const typed = await this.#target(output);
     const options = this.#putOptions();
-    const [only = ""] = this.sources;
-    if (this.sources.length > 1 || (this.recursive && (await isLocalDirectory(only))))
-      return await this.withFiles((client) => this.#putTree(client, output, typed, options));
-    if (only !== "-") {
-      await withLocalFile(only, async () => {}); // reports a problem with the file even without a cluster
-      return await this.withFiles((client) => this.#putFile(client, output, only, typed, options));
-    }
-    if (typed.directory) throw new QdfsError("BAD_USAGE", "standard input has no name: PATH must be a file, not a directory");
-    return await this.withFiles(async (client) => {
-      if (!this.force) await refuseCollision(client, output, typed.path);
-      this.#print(output, await client.put(typed.path, standardInput(), options));
-      return Exit.DONE;
-    });
+    const { sources, recursive, force, follow } = this;
+    const always = this.contentType !== undefined || this.meta !== undefined;
+    return await new Upload({ sources, recursive, force, follow, always }).run(this, output, typed, options);
   }
 
   private get sources(): readonly string[] {
@@ -126,79 +104,22 @@ export class PutCommand extends WriteCommand {
   #putOptions(): PutOptions {
     if (this.ifAbsent && this.ifVersion !== undefined)
       throw new QdfsError("BAD_USAGE", "--if-absent cannot be combined with --if-version");
-    if (this.recursive && (this.ifVersion !== undefined || this.sources.includes("-"))) {
-      throw new QdfsError(
-        "BAD_USAGE",
-        `-r cannot be combined with ${this.sources.includes("-") ? "standard input" : "--if-version"}`,
-      );
-    }
-    if (this.sources.length > 1 && (this.ifVersion !== undefined || this.sources.includes("-")))
-      throw new QdfsError("BAD_USAGE", "standard input and --if-version are for a single file");
+    if (this.ifVersion !== undefined && this.recursive)
+      throw new QdfsError("BAD_USAGE", "-r cannot be combined with --if-version");
+    if (this.ifVersion !== undefined && this.sources.length > 1)
+      throw new QdfsError("BAD_USAGE", "--if-version is for a single file");
+    const [ack, quorum] = [parseReplicaCount(this.ack, "--ack"), parseReplicaCount(this.quorum)];
+    if (ack !== undefined && quorum !== undefined && ack !== quorum)
+      throw new QdfsError("BAD_USAGE", `--quorum ${quorum} contradicts --ack ${ack}; they mean the same, so give only one`);
     return {
       ifAbsent: this.ifAbsent,
       ifVersion: parseVersionCondition(this.ifVersion),
-      ack: this.ack === undefined ? undefined : parseAck(this.ack),
+      ack: ack ?? quorum,
       contentType: this.contentType,
       metadata: parseMetadata(this.meta ?? []),
       by: author(),
     };
   }
-
-  async #putFile(client: FileAccess, output: Output, source: string, target: Target, options: PutOptions): Promise<Exit> {
-    return await withLocalFile(source, async (local, content) => {
-      const path = await resolveTarget(client, output, target, storedName(basename(source)));
-      if (!this.force) await refuseCollision(client, output, path, path === target.path);
-      warnOfLostModes(client, output);
-      const progress = startProgress(output, path, "bytes", local.sizeBytes);
-      const attributes = uploadOptions(local);
-      if (!this.grpc) adviseIfInterrupted(attributes.resumeKey && RUN_AGAIN);
-      try {
-        this.#print(output, await client.put(path, progress.through(content), { ...options, ...attributes }));
-        return Exit.DONE;
-      } finally {
-        adviseIfInterrupted(undefined);
-        progress.stop();
-      }
-    });
-  }
-
-  /** Stores the contents of a directory, or everything that was named, under its own name. */
-  async #putTree(client: FileAccess, output: Output, typed: Target, put: PutOptions): Promise<Exit> {
-    const { sources: locations, recursive, follow } = this;
-    const [only = ""] = locations;
-    const target = locations.length > 1 ? await resolveDirectory(client, output, typed) : typed;
-    const hasName = ![".", ".."].includes(basename(only));
-    const keepsNames = locations.length > 1 || (target.directory && target.path !== ROOT && hasName);
-    const always = this.contentType !== undefined || this.meta !== undefined;
-    const upload = (source: LocalSide, report?: TreeReport) => {
-      const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
-      return copyTree({ source, target: side }, output, { always }, report);
-    };
-    warnOfLostModes(client, output);
-    if (keepsNames) return await uploadNamed({ locations, recursive, follow }, upload);
-    return (await upload(new LocalSide(only, { follow }))).finish();
-  }
-
-  #print(output: Output, result: PutResult): void {
-    const { path, version, sizeBytes, checksum, guarantee, acks, elapsedMs, node } = result;
-    output.row(
-      putRow(result),
-      `${typedName(path)}@${version}  ${formatSize(sizeBytes)}  ${checksum}  ${guarantee}, ${formatMany(acks, "replica")}, ${formatDuration(elapsedMs)}`,
-    );
-    output.explain(`coordinated by ${node}`);
-  }
-}
-
-function warnOfLostModes({ lacksAttributes }: FileAccess, output: Output): void {
-  if (lacksAttributes)
-    output.warning("warning: this server is too old to store permission bits over gRPC", { notCarried: ["mode"] });
-}
-
-/** Parses --ack. The client later checks the value against the cluster's N, which is never above REPLICAS_MAX. */
-function parseAck(text: string): number {
-  const ack = parseCount(text, "--ack", 1);
-  if (ack <= REPLICAS_MAX) return ack;
-  throw new QdfsError("BAD_USAGE", `--ack takes at most N, the number of copies of each file, not ${ack}`);
 }
 
 function parseMetadata(pairs: readonly string[]): Readonly<Record<string, string>> {
@@ -209,13 +130,4 @@ function parseMetadata(pairs: readonly string[]): Readonly<Record<string, string
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );
-}
-
-/** @throws QdfsError LOCAL_FILE: standard input cannot be read; it may be a directory */
-async function* standardInput(): AsyncGenerator<Uint8Array> {
-  try {
-    yield* process.stdin;
-  } catch (error) {
-    throw asLocalFailure(error, "standard input");
-  }
 }

@@ -53,6 +53,8 @@ export class DoctorCommand extends ClientCommand {
     description: `K compare the replicas of at most this many files (default: ${formatCount(DOCTOR_FILES_DEFAULT)}; 0: none)`,
   });
 
+  protected override readonly turnsToOtherStore = true;
+
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     // A machine that waits with a new address looks lost from its old one, and the whole cluster may be unreachable.

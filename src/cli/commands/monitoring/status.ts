@@ -81,6 +81,8 @@ export class StatusCommand extends ClientCommand {
   readonly watch = watchFlag();
   readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
 
+  protected override readonly turnsToOtherStore = true;
+
   override async run(output: Output): Promise<Exit> {
     // Scripts read the full layout, so only a terminal gets the brief one.
     const isBrief = process.stdout.isTTY === true && !this.verbose && !output.options.json;

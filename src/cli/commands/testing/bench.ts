@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { isDirect } from "../../../client/file-access.ts";
+import { type FileAccess, isDirect } from "../../../client/file-access.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { hasAny, KINDS } from "../../../verify/bench/mix.ts";
@@ -12,9 +12,10 @@ import { benchRuntime, measure } from "../../../verify/bench/processes/measure.t
 import { BENCH_CHILD_ENV } from "../../../verify/bench/processes/messages.ts";
 import { benchTargetOf, grpcTargetOf } from "../../../verify/bench/processes/target.ts";
 import { S3Target } from "../../../verify/bench/s3-target.ts";
-import type { BenchTarget } from "../../../verify/bench/target.ts";
+import type { BenchTarget, RequestQuorum } from "../../../verify/bench/target.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { grpcFlag } from "../../flags/options.ts";
+import { consistencyFor, parseReplicaCount, putGuaranteeFor, quorumsOf } from "../../flags/request-quorum.ts";
 import type { Output } from "../../output/output.ts";
 import { asFlags } from "../../parsing/arguments.ts";
 import { meantFlag } from "../../parsing/meant-flags.ts";
@@ -77,6 +78,9 @@ export class BenchCommand extends WriteCommand {
       their medians. --histogram writes the latencies of each second in HdrHistogram's log format, and --html writes a report
       with plots.
 
+      --quorum K applies to puts and gets as in \`qdfs put\` and \`qdfs get\`, and the result names their guarantees. If K is below W
+      or R, --check may find violations. The cluster's own quorum does not change.
+
       With --grpc, each process has one connection to one server. There is no restore, and --cleanup leaves the files in the trash.
 
       --s3 runs the load against an existing bucket of any S3 service. The keys come from AWS_ACCESS_KEY_ID and
@@ -137,6 +141,9 @@ export class BenchCommand extends WriteCommand {
   readonly operations = Option.String("--operations", {
     description: `KINDS operation types with their weights, instead of a mix: ${KINDS.join(", ")}, as in get=6,put=3,rm`,
   });
+  readonly quorum = Option.String("--quorum", {
+    description: "K replicas that each put and get waits for (default: the cluster's W and R); gets take only R or 1",
+  });
   readonly clients = Option.String("--clients", {
     description: `C number of logical clients, spread over all processes (default: ${PLAN_DEFAULTS.clients}, at least one per process)`,
   });
@@ -192,7 +199,7 @@ export class BenchCommand extends WriteCommand {
       refuse({ "endpoint-url": this.endpointUrl, profile: this.profile, "unsigned-payload": this.unsignedPayload }, "needs --s3");
     else
       refuse(
-        { supernode: this.supernode, cluster: this.cluster, wait: this.wait, grpc: this.grpc },
+        { supernode: this.supernode, cluster: this.cluster, wait: this.wait, grpc: this.grpc, quorum: this.quorum },
         "cannot be combined with --s3",
       );
     if (s3 !== undefined && this.check) return await this.#checkS3(s3, output);
@@ -203,14 +210,18 @@ export class BenchCommand extends WriteCommand {
     }
     if (s3 !== undefined) return await this.#measureS3(s3, plan, output);
     this.refuseWithGrpc({ "--operations restore": hasAny(plan.mix, ["restore"]) });
-    const args = asFlags({ supernode: this.addresses().join(","), timeout: this.timeout, grpc: this.grpc });
-    return await this.#withTarget((target) =>
+    const args = asFlags({ supernode: this.addresses().join(","), timeout: this.timeout, grpc: this.grpc, quorum: this.quorum });
+    return await this.#withTarget(plan, (target) =>
       measure(target, plan, output, { files: { history, histogram, html }, trace, args }),
     );
   }
 
-  #withTarget(work: (target: BenchTarget) => Promise<Exit>): Promise<Exit> {
-    return this.withFiles((files) => work(isDirect(files) ? benchTargetOf(files) : grpcTargetOf(files)));
+  #withTarget(plan: BenchPlan, work: (target: BenchTarget) => Promise<Exit>): Promise<Exit> {
+    const replicas = parseReplicaCount(this.quorum);
+    return this.withFiles(async (files) => {
+      const quorum = replicas === undefined ? undefined : await requestQuorumOf(files, plan, replicas);
+      return await work(isDirect(files) ? benchTargetOf(files, quorum) : grpcTargetOf(files, quorum));
+    });
   }
 
   async #measureS3(s3: string, plan: BenchPlan, output: Output): Promise<Exit> {
@@ -264,8 +275,8 @@ export class BenchCommand extends WriteCommand {
   async #serve(output: Output): Promise<Exit> {
     const runtime = benchRuntime();
     const parent = new Parent((word) => output.row(word), runtime);
-    if (this.s3 === undefined) return await this.#withTarget((target) => serveParent(parent, target, runtime, output));
     const { job } = await parent.job;
+    if (this.s3 === undefined) return await this.#withTarget(job.plan, (target) => serveParent(parent, target, runtime, output));
     return await serveParent(parent, new S3Target(await openService(this.s3, this, `${job.directory}/`), this), runtime, output);
   }
 
@@ -276,6 +287,16 @@ export class BenchCommand extends WriteCommand {
     }
     return await compareFiles(a, b, output);
   }
+}
+
+/** @throws QdfsError BAD_USAGE if the puts or gets of the plan cannot wait for that many replicas */
+async function requestQuorumOf(files: FileAccess, { mix }: BenchPlan, replicas: number): Promise<RequestQuorum> {
+  const quorums = await quorumsOf(files);
+  return {
+    replicas,
+    ...(hasAny(mix, ["put", "create", "replace"]) && { put: putGuaranteeFor(replicas, quorums) }),
+    ...(hasAny(mix, ["get"]) && { get: consistencyFor(replicas, quorums) === "strong" ? "linearizable" : "eventual" }),
+  };
 }
 
 /** @throws QdfsError BAD_USAGE if one of these flags was given */

@@ -3,21 +3,22 @@
 import type { Client } from "../../../client/connect.ts";
 import type { FileAccess } from "../../../client/file-access.ts";
 import type { NodeEntry } from "../../../client/files/node-copies.ts";
-import type { PutOptions } from "../../../client/types.ts";
+import type { GetOptions, PutOptions } from "../../../client/types.ts";
 import { AssertionFailed, codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { nodeName, type Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { TOMBSTONE_GRACE_DEFAULT_MS } from "../../../core/limits.ts";
 import type { Precondition } from "../../check/history.ts";
-import type { BenchTarget } from "../target.ts";
+import type { BenchTarget, RequestQuorum } from "../target.ts";
 
-export function benchTargetOf(client: Client): BenchTarget {
+export function benchTargetOf(client: Client, requestQuorum?: RequestQuorum): BenchTarget {
+  const reading = readOptionsOf(requestQuorum);
   return {
-    ...sharedOperations(client),
+    ...sharedOperations(client, requestQuorum),
     restore: (path, version) => client.restore(path, version),
     get: async (path) => {
-      const { version, node, bytes } = await client.read(path);
+      const { version, node, bytes } = await client.read(path, reading);
       return { version: version.version, node, bytes };
     },
     countHeld: (node, stopped) => countHeld(client.copiesOn(node, client.list(ROOT, { recursive: true, node })), stopped),
@@ -28,6 +29,7 @@ export function benchTargetOf(client: Client): BenchTarget {
       const { n, w, r, name } = policy;
       return {
         quorum: { n, w, r, name },
+        requestQuorum,
         nodes: nodes.map((node) => nodeName(node.number)),
         tombstoneGraceMs: tombstoneGraceMs(policy),
       };
@@ -36,14 +38,15 @@ export function benchTargetOf(client: Client): BenchTarget {
 }
 
 /** The target of `bench --grpc`. */
-export function grpcTargetOf(files: FileAccess): BenchTarget {
+export function grpcTargetOf(files: FileAccess, requestQuorum?: RequestQuorum): BenchTarget {
+  const reading = readOptionsOf(requestQuorum);
   return {
-    ...sharedOperations(files),
+    ...sharedOperations(files, requestQuorum),
     restore: () => {
       throw new AssertionFailed("a plan for gRPC has no restores");
     },
     get: async (path) => {
-      const { version, node, body } = await files.get(path);
+      const { version, node, body } = await files.get(path, reading);
       return { version: version.version, node: node || "unknown", bytes: Buffer.concat(await Array.fromAsync(body)) };
     },
     countHeld: (node, stopped) => countHeld(files.list(ROOT, { recursive: true, node }), stopped),
@@ -52,14 +55,20 @@ export function grpcTargetOf(files: FileAccess): BenchTarget {
       const cluster = await files.describeCluster?.();
       if (cluster === undefined) return { grpc: true, nodes: [], tombstoneGraceMs: TOMBSTONE_GRACE_DEFAULT_MS };
       const { n, w, r, quorumName: name, datanodes: nodes } = cluster;
-      return { grpc: true, quorum: { n, w, r, name }, nodes, tombstoneGraceMs: cluster.tombstoneGraceMs };
+      return { grpc: true, quorum: { n, w, r, name }, requestQuorum, nodes, tombstoneGraceMs: cluster.tombstoneGraceMs };
     },
   };
 }
 
-function sharedOperations(files: FileAccess): Pick<BenchTarget, "put" | "remove" | "list"> {
+function readOptionsOf(quorum: RequestQuorum | undefined): Pick<GetOptions, "consistency"> | undefined {
+  return quorum?.get === "eventual" ? { consistency: "eventual" } : undefined;
+}
+
+function sharedOperations(files: FileAccess, quorum: RequestQuorum | undefined): Pick<BenchTarget, "put" | "remove" | "list"> {
+  const writing = quorum?.put && { ack: quorum.replicas };
   return {
-    put: (path, bytes, precondition) => files.put(path, bytes, precondition && conditionOf(precondition)),
+    put: (path, bytes, precondition) =>
+      files.put(path, bytes, precondition ? { ...writing, ...conditionOf(precondition) } : writing),
     remove: (path) => files.remove(path),
     list: async (directory, node, each) => {
       const listing = files.list(directory, { recursive: true, ...(node === null ? {} : { node }) });

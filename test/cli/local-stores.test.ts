@@ -1,0 +1,34 @@
+import { expect, mock, test } from "bun:test";
+import { sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+
+const usual = { address: "127.0.0.1:7000" };
+const other = { address: "127.0.0.1:7250", clusterId: "b", directory: "/srv/b" };
+const stopped = new QdfsError("CLUSTER_UNREACHABLE", "nobody answers", { hint: "start it" });
+const recorder = (quiet = false) => ({ options: { quiet }, warning: mock() });
+
+test.each([
+  [[other], false, 1],
+  [[other], true, 0],
+  [[], false, 0],
+])("a command names its store only if there is another one, and not with -q (%#)", (others, quiet, count) => {
+  const output = recorder(quiet);
+  sayReached(output, { usual, others });
+  expect(output.warning).toHaveBeenCalledTimes(count);
+});
+
+test("a command that turns to the other store says so even with -q", () => {
+  const output = recorder(true);
+  expect(turnToOther(output, stopped, { usual, others: [other] }, true)).toBe(other.address);
+  expect(output.warning.mock.calls[0][0]).toContain("127.0.0.1:7250 (/srv/b)");
+});
+
+test.each([
+  ["it is neither status nor doctor", { usual, others: [other] }, false],
+  ["there are several", { usual, others: [other, { address: "127.0.0.1:7500" }] }, true],
+  ["the usual store is starting", { usual: { ...usual, clusterId: "a" }, others: [other] }, true],
+])("a command fails and names the other store if %s", async (_, stores, mayTurn) => {
+  const error = await Promise.try(() => turnToOther(recorder(), stopped, stores, mayTurn)).catch((failure) => failure);
+  expect(error.code).toBe("CLUSTER_UNREACHABLE");
+  expect(error.details.hint).toMatch(/^start it.*--supernode 127.0.0.1:7250/s);
+});

@@ -1,0 +1,97 @@
+/** `--quorum K` of single commands, and `cp` from and to the local disk. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { consistencyFor } from "../../../src/cli/flags/request-quorum.ts";
+import { Exit } from "../../../src/core/base/errors.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { fails, scratch, startCluster } from "../../support/harness.ts";
+import { withCommandsInProcess } from "../commands-in-process.ts";
+
+let cluster: LocalCluster;
+const top = scratch();
+const local = top.path;
+beforeAll(async () => {
+  cluster = withCommandsInProcess(await startCluster({ nodes: 2, quorum: "n=2,w=2,r=2" }));
+  mkdirSync(`${local}/tree`);
+  writeFileSync(`${local}/tree/a`, "content");
+  await qdfs("put -r LOCAL/tree /stored");
+});
+afterAll(async () => {
+  await cluster?.stop();
+  top[Symbol.dispose]();
+});
+
+const wordsOf = (line: string): string[] => line.split(" ").map((word) => word.replace("LOCAL", local));
+
+/** Resolves with stdout and stderr. A server's variable is set, and must have no effect. */
+async function qdfs(line: string): Promise<string> {
+  const { exit, stdout, stderr } = await cluster.run(wordsOf(line), { env: { QDFS_QUORUM: "1" } });
+  expect(exit, stderr).toBe(Exit.DONE);
+  return `${stdout}${stderr}`;
+}
+
+test.each([
+  ["put LOCAL/tree/a /q1 --quorum 1", "early-ack, 1 replica"],
+  ["put LOCAL/tree/a /q2", "linearizable, 2 replicas"],
+  ["put -r LOCAL/tree /q3 --quorum 2", "linearizable"],
+  ["get /stored/a LOCAL/q1 --quorum 1", "eventual"],
+  ["get /stored/a LOCAL/q2", "linearizable"],
+  ["get -r /stored LOCAL/q3 --quorum 1", "eventual"],
+  ["get /stored/a - --quorum 2", "linearizable"],
+  ["cat /stored/a --quorum 1 --grpc", "eventual"],
+  ["cat /stored/a --quorum 2", "linearizable"],
+  ["bench --quorum 1 --mix balanced --count 20 --files 2 --clients 2 --procs 2", "puts are early-ack, gets are eventual"],
+])("`%s` shows its guarantee", async (line, guarantee) => {
+  expect(await qdfs(line)).toContain(guarantee);
+});
+
+test("a read from one replica is strong if R is 1, and no read lies between 1 and R", () => {
+  expect(consistencyFor(1, { n: 3, w: 3, r: 1 })).toBe("strong");
+  expect(() => consistencyFor(2, { n: 5, w: 3, r: 3 })).toThrow("can miss the latest version");
+});
+
+test.each([
+  ["cat /stored/a --quorum 3", "more would add nothing"],
+  ["cat /stored/a --quorum 1 --consistency strong", "contradicts"],
+  ["put LOCAL/tree/a /refused --quorum 1 --ack 2", "contradicts"],
+  ["put LOCAL/tree/a /refused --quorum 3", "number of replicas"],
+  ["cp --dry-run LOCAL/tree/a qdfs:/refused", "nothing was copied"],
+  ["cp --dry-run qdfs:/stored/a LOCAL/refused", "nothing was copied"],
+  ["cp --at 1h LOCAL/tree/a qdfs:/refused", "--at"],
+  ["cp qdfs:/stored LOCAL/refused", "-r"],
+  ["cp -T qdfs:/stored/a LOCAL/tree", "is a directory"],
+])("`%s` is refused", async (line, reason) => {
+  expect((await fails(cluster, Exit.USAGE, wordsOf(line))).stderr).toContain(reason);
+  expect(existsSync(`${local}/refused`)).toBe(false);
+  expect(await qdfs("ls /")).not.toContain("refused");
+});
+
+test("cp uploads by its own rules for directories", async () => {
+  for (const [line, path] of [
+    ["LOCAL/tree/a qdfs:/file", "/file"],
+    ["-r LOCAL/tree qdfs:/up", "/up/a"],
+    ["-r LOCAL/tree qdfs:/up", "/up/tree/a"],
+    ["-r LOCAL/tree/ qdfs:/", "/tree/a"],
+    ["-rT LOCAL/tree qdfs:/exact/", "/exact/a"],
+    ["-r LOCAL/tree/. qdfs:/contents/", "/contents/a"],
+    ["qdfs:/file /not-local-qdfs/b", "/not-local-qdfs/b"],
+  ]) {
+    await qdfs(`cp ${line}`);
+    expect(await qdfs(`cat ${path}`)).toBe("content");
+  }
+});
+
+test("cp downloads by its own rules for directories, and replaces a named file", async () => {
+  writeFileSync(`${local}/old`, "old");
+  for (const [line, path] of [
+    ["qdfs:/stored/a@1 LOCAL/old", "old"],
+    ["qdfs:/stored/* LOCAL", "a"],
+    ["-r qdfs:/stored/a LOCAL/renamed", "renamed"],
+    ["-r qdfs:/stored LOCAL/down", "down/a"],
+    ["-r qdfs:/stored LOCAL/down", "down/stored/a"],
+    ["-rT qdfs:/stored LOCAL/exact/", "exact/a"],
+  ]) {
+    await qdfs(`cp ${line}`);
+    expect(readFileSync(`${local}/${path}`, "utf8")).toBe("content");
+  }
+});
