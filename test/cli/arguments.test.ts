@@ -47,6 +47,7 @@ test("a server can get each of its flags from a parent process", () => {
       "--supervised-nodes",
       "--served-data",
       "--unserved-data",
+      "--https-problem",
       ...(Server === SuperNodeCommand
         ? ["--beside", "--existing", "--grow-to", "--lost-node", "--moved", "--server-defaults", "--witness"]
         : ["--held"]),

@@ -48,10 +48,7 @@ test("Bitnami's certificate is served, unless a flag names another or the scheme
   expect(find({ MINIO_SCHEME: "http", MINIO_CERTS_DIR })).toMatchObject({ certificate: undefined, notices: [] });
 });
 
-test("a request for TLS never ends in plain HTTP", () => {
-  expect(() => find({ MINIO_SCHEME: "https", MINIO_CERTS_DIR: newDir() })).toThrow("MINIO_SCHEME=https cannot be honoured");
-  expect(() => find({ MINIO_SCHEME: "tls" })).toThrow("takes http or https");
-  expect(() => find({ MINIO_CERTS_DIR: directoryWith({ "public.crt": "" }) })).toThrow("HTTPS needs both");
+test("broken links in --certs-dir never end in plain HTTP", () => {
   const certsDir = newDir();
   for (const name of Object.keys(PAIR)) symlinkSync("not-mounted", join(certsDir, name));
   expect(find({}, { certsDir }).certificate?.tlsKey).toBe(join(certsDir, "private.key"));
@@ -75,9 +72,12 @@ test("a directory that cannot be entered is refused if it was named, and reporte
     process.chdir(${JSON.stringify(home)});
     if (process.getuid() === 0) process.setuid(65534);
     console.log(findCertificates({}, {}, ".").notices[0]);
-    try { findCertificates({}, { certsDir: ".minio/certs" }, "."); } catch (error) { console.log(error.code); }`;
+    console.log(findCertificates({ configDir: ".minio" }, {}, ".").problem.optOut);
+    try { findCertificates({ certsDir: ".minio/certs" }, {}, "."); } catch (error) { console.log(error.code); }`;
   const { stdout } = await runCommand(process.execPath, ["--eval", script]);
-  expect(String(stdout)).toBe("serving plain HTTP, because this user cannot enter .minio/certs\nLOCAL_FILE\n");
+  expect(String(stdout)).toBe(
+    "serving plain HTTP, because this user cannot enter .minio/certs\nleave out --config-dir\nLOCAL_FILE\n",
+  );
 });
 
 const PASSWORD = String.raw`a=b #$HOME\n"c`;

@@ -38,7 +38,7 @@ test("Bitnami's buckets and ports are understood", () => {
     MINIO_API_PORT_NUMBER: "80",
   });
   expect(settings).toMatchObject({ buckets: ["one", "two:public", "six:private", "ten:public"], address: ":80" });
-  expect(settings.notices).toEqual([expect.stringContaining("ten:public: anybody may read")]);
+  expect(settings.notices).toEqual([expect.stringContaining("ten:public: in qdfs, even a public bucket needs the key")]);
   expect(() => minioSettingsOf({ MINIO_DEFAULT_BUCKETS: "one:upload" })).toThrow(
     'MINIO_DEFAULT_BUCKETS cannot take "one:upload"',
   );

@@ -88,6 +88,9 @@ test.if(isLinux)("the image's entry point prepares each volume of a list, and no
   const list = ["http://node{1...3}/data{1...2}/qdfs", "http://other:9000/etc"];
   expect(await start(list)).toEqual(["/data1/qdfs", "/data2/qdfs", `server ${list.join(" ")}`]);
   expect(await start([], { MINIO_VOLUMES: "/disk{09...10} /more" })).toEqual(["/disk09", "/disk10", "/more", "server"]);
+  expect(await start([], { MINIO_VOLUMES: '"/data1" # big disk, not /old' })).toEqual(["/data1", "server"]);
+  mkdirSync(join(dir.path, "store/dn1"), { recursive: true });
+  expect((await start([join(dir.path, "store"), "start"])).slice(0, -1)).toEqual([join(dir.path, "store")]);
   symlinkSync(join(ROOT, "deploy/image/minio-variable"), join(dir.path, "minio-variable"));
   const MINIO_CONFIG_ENV_FILE = join(dir.path, "config.env");
   writeFileSync(MINIO_CONFIG_ENV_FILE, 'MINIO_VOLUMES="/data1"\r\n#MINIO_VOLUMES=/old\r\n');

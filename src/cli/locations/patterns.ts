@@ -111,6 +111,8 @@ function takesImplicit({ path, endsWithSlash, scope }: TypedItem): boolean {
 
 /** Users cannot see which directories have markers, so they are told wherever that could surprise them. */
 function warnOfImplicit(output: Output, item: TypedItem, directories: readonly Path[]): void {
+  // Cron mails whatever a job prints. Programs that ask for JSON still get the warning.
+  if (output.options.quiet && !output.options.json) return;
   const pattern = item.endsWithSlash ? markerOf(item.path) : item.path;
   const names = directories.map((directory) => shellQuote(typedName(markerOf(directory))));
   const warn = (verb: string, lines: readonly string[], fields: object): void => {

@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
-import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { assert, Exit, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatAddress, formatMany, parseCount } from "../../core/base/units.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
@@ -12,6 +12,7 @@ import type { SetStorageRequest } from "../../core/wire/messages.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { identifyMachine } from "../../host/provisioning/machine.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";
+import { haveServedHttps } from "../../host/supervisor/https-note.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
@@ -42,6 +43,7 @@ import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import { refuseStrayWords } from "../serve/stray-words.ts";
 import type { ChildArguments, SupervisorFlags } from "../serve/supervisor-flags.ts";
 import { prepareBackup } from "../serve/up-backup.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
@@ -75,6 +77,8 @@ export interface MachineCommand {
   /** The parity that MinIO's variable asks for. */
   readonly parity: number | undefined;
   readonly childArguments: ChildArguments;
+  /** Called with whether the last start served HTTPS. It may refuse this start. */
+  readonly checkHttps: (wasHttps: boolean) => void;
   /** Called with the URL of the S3 port. */
   readonly onEndpoint: (endpoint: string) => void;
 }
@@ -99,7 +103,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const keyFiles = keyFilesOf(encryption.flags);
   const s3Port = command.front.s3Port ?? own.s3Port ?? DEFAULTS.server.s3Port;
   const wanted = frontOf({ ...command.front, s3Port, mirror: flags.mirror }, port);
-  if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
+  assert(wanted !== undefined, "`qdfs server` always serves S3");
   if (own.isHttps && wanted.s3.tls === undefined)
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
   const frontPorts = [wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])];
@@ -117,6 +121,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     gateways: { count: wanted.gateways, isChosen: command.front.gateways !== undefined },
     budgetBytes: budgetBytesOf(flags.memory),
   };
+  refuseStrayWords(command.volumes, disks.directories);
   // The memory must be divided now. The rest of the plan waits until the disks are mounted, and MinIO's drives have been read.
   const { processes } = planLayout({ ...facts, parity: highestParityOn(facts.directories) ?? facts.parity });
   const gateways = processes.gateway;
@@ -154,6 +159,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const begun = await openTakeover(await disks.inspect(), list, minioFlags, output);
   requireSomethingToPrepare(flags, begun);
   await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
+  refuseStrayWords(command.volumes, disks.directories); // The store may be on a disk that was mounted late.
+  command.checkHttps(haveServedHttps(disks.directories));
   const takeover = begun ?? (await openTakeover(disks.directories, list, minioFlags, output));
   const move =
     takeover?.volume.isDone === false ? planMove(takeover.volume.roots, shape, flags.quorum !== undefined, output) : undefined;
@@ -209,6 +216,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     if (plan.isNew && own === list[0]) for (const line of await describeLayout(started())) say(line);
     const opened = await front.open(() => machine.record?.token ?? "");
     command.onEndpoint(opened.s3.endpoint);
+    await machine.noteHttps(wanted.s3.tls !== undefined);
     await mirror?.start(machine.record?.token ?? "");
     await backup?.start(() => machine.record?.token ?? "");
     const isKeyGenerated = own === list[0] && wanted.s3.key === undefined;

@@ -2,11 +2,12 @@
 import { existsSync, lstatSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { withReadAdvice } from "../../core/base/container-advice.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { asLocalFailure, isMissing, localFailure } from "../../host/local/local-failure.ts";
 import type { MinioSettings } from "./minio-settings.ts";
 
 const BITNAMI_CERTS = "/certs";
+const SET_HTTP = "set MINIO_SCHEME=http";
 
 interface Certificate {
   readonly tlsCert?: string | undefined;
@@ -23,12 +24,20 @@ export interface Certificates {
   readonly certificate: Certificate | undefined;
   readonly authoritiesDir: string;
   readonly notices: readonly string[];
+  /** Set if the server speaks plain HTTP although its settings may ask for HTTPS. See `refuseDowngrade`. */
+  readonly problem?: HttpsProblem;
 }
 
-/** @throws QdfsError BAD_USAGE: HTTPS is required, and there is no certificate; LOCAL_FILE */
+export interface HttpsProblem {
+  readonly error: QdfsError;
+  /** The change of the settings that chooses plain HTTP. */
+  readonly optOut: string;
+}
+
+/** @throws QdfsError LOCAL_FILE: --certs-dir cannot be read, or MinIO's directory has only one of the two files */
 export function findCertificates(
   { tlsCert, tlsKey, certsDir, configDir }: CertificateFlags,
-  minio: Pick<MinioSettings, "scheme" | "certsDir">,
+  minio: Pick<MinioSettings, "scheme" | "schemeProblem" | "certsDir">,
   home: string,
 ): Certificates {
   const usual = certsDir ?? join(configDir ?? join(home, ".minio"), "certs");
@@ -40,22 +49,54 @@ export function findCertificates(
   // A home directory that this user cannot enter, as after `su`, is not a request for TLS.
   const isUsualSearched = (certsDir ?? configDir) !== undefined || existsSync(`${usual}/.`);
   const searched = all.filter((_, index) => (index === 0 ? isUsualSearched : minio.scheme !== "http"));
+  let problem: HttpsProblem | undefined;
   for (const directory of searched) {
-    const certificate = findCertificateIn(directory);
-    if (certificate !== undefined) return { certificate, authoritiesDir, notices: [] };
+    try {
+      const certificate = findCertificateIn(directory);
+      if (certificate !== undefined) return { certificate, authoritiesDir, notices: [] };
+    } catch (error) {
+      problem ??= tolerate(error, directory, usual, certsDir);
+    }
   }
   const why = `public.crt and private.key are not in ${searched.join(" or ")}`;
-  if (minio.scheme === "https") {
-    const hint =
-      "put both files there, or name their directory in MINIO_CERTS_DIR. If a proxy provides TLS, set MINIO_SCHEME=http";
-    throw new QdfsError("BAD_USAGE", `MINIO_SCHEME=https cannot be honoured: ${why}`, { hint });
-  }
+  problem ??= findSchemeProblem(minio, why);
+  if (problem !== undefined) return { certificate: undefined, authoritiesDir, notices: [], problem };
   // MinIO creates this directory with mode 700 even without a certificate, so it is no reason to refuse the start.
   if (!isUsualSearched && existsSync(usual))
     return { certificate: undefined, authoritiesDir, notices: [`serving plain HTTP, because this user cannot enter ${usual}`] };
   // MinIO's chart names a directory even without TLS, so an empty one must not prevent the start.
   const isNamed = minio.scheme !== "http" && (certsDir ?? bitnami) !== undefined;
   return { certificate: undefined, authoritiesDir, notices: isNamed ? [`serving plain HTTP, because ${why}`] : [] };
+}
+
+/** Release 0.7.0 ignored Bitnami's directory, and served if it could not enter that of --config-dir. @throws other failures */
+function tolerate(error: unknown, directory: string, usual: string, certsDir: string | undefined): HttpsProblem {
+  if (!(error instanceof QdfsError)) throw error;
+  if (directory !== usual) return { error, optOut: SET_HTTP };
+  if (certsDir !== undefined || existsSync(`${usual}/.`)) throw error;
+  return { error, optOut: "leave out --config-dir" };
+}
+
+function findSchemeProblem(
+  { scheme, schemeProblem }: Pick<MinioSettings, "scheme" | "schemeProblem">,
+  why: string,
+): HttpsProblem | undefined {
+  const message = scheme === "https" ? `MINIO_SCHEME=https cannot be honoured: ${why}` : schemeProblem;
+  if (message === undefined) return undefined;
+  const hint = "for HTTPS, name a directory with public.crt and private.key in MINIO_CERTS_DIR";
+  return { error: new QdfsError("BAD_USAGE", message, { hint }), optOut: SET_HTTP };
+}
+
+/** The text of the warning at the start, and in `qdfs doctor`. */
+export function describeHttpsProblem({ error, optOut }: HttpsProblem): string {
+  return `${messageOf(error)}. If plain HTTP is intended, as behind a proxy, ${optOut}`;
+}
+
+/** A store that has served HTTPS has probably lost its certificate by accident. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export function refuseDowngrade(problem: HttpsProblem | undefined, hasServedHttps: boolean): void {
+  if (problem === undefined || !hasServedHttps) return;
+  const message = `this store served HTTPS at its last start, but has no certificate now: ${describeHttpsProblem(problem)}`;
+  throw new QdfsError(problem.error.code, message, problem.error.details);
 }
 
 function findCertificateIn(directory: string): Certificate | undefined {

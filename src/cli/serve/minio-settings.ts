@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { QdfsError } from "../../core/base/errors.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
@@ -59,6 +59,8 @@ export interface MinioSettings {
   readonly consoleAddress: string | undefined;
   /** Bitnami's settings for TLS. */
   readonly scheme: "http" | "https" | undefined;
+  /** Why MINIO_SCHEME is set, but names no scheme. */
+  readonly schemeProblem?: string;
   readonly certsDir: string | undefined;
   readonly noConsole: boolean;
   readonly publicEndpoint: string | undefined;
@@ -114,7 +116,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     formerVolumes: read("MINIO_VOLUMES", "MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
     address: address("MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
     consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
-    scheme: parseScheme(secretOfVariable("MINIO_SCHEME", env)),
+    ...readScheme(env),
     certsDir: read("MINIO_CERTS_DIR"),
     noConsole: isOff(read("MINIO_BROWSER")),
     publicEndpoint: url("MINIO_SERVER_URL", false)?.origin,
@@ -136,17 +138,23 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     ...settings.webhooks.map(({ name }) => `buckets can notify the webhook ${arnOf(name)}`),
     ...buckets
       .filter((bucket) => bucket.endsWith(":public"))
-      .map((bucket) => `MINIO_DEFAULT_BUCKETS has ${bucket}: anybody may read its objects, but listing and writing need the key`),
+      .map(
+        (bucket) => `MINIO_DEFAULT_BUCKETS has ${bucket}: in qdfs, even a public bucket needs the key for listing and writing`,
+      ),
   ];
   return { ...settings, notices };
 }
 
-/** @throws QdfsError BAD_USAGE */
-function parseScheme(text = ""): MinioSettings["scheme"] {
-  // Applications that share their variables with the server may write `https://`.
-  const scheme = stripQuotes(text).toLowerCase().replace(/:\/*$/, "");
-  if (scheme === "" || scheme === "http" || scheme === "https") return scheme || undefined;
-  throw new QdfsError("BAD_USAGE", `MINIO_SCHEME takes http or https, not ${JSON.stringify(text)}`);
+function readScheme(env: Environment): Pick<MinioSettings, "scheme" | "schemeProblem"> {
+  try {
+    const text = secretOfVariable("MINIO_SCHEME", env) ?? "";
+    // Applications that share their variables with the server may write `https://`.
+    const scheme = stripQuotes(text).toLowerCase().replace(/:\/*$/, "");
+    if (scheme === "" || scheme === "http" || scheme === "https") return { scheme: scheme || undefined };
+    return { scheme: undefined, schemeProblem: `MINIO_SCHEME takes http or https, not ${JSON.stringify(text.slice(0, 40))}` };
+  } catch (error) {
+    return { scheme: undefined, schemeProblem: `MINIO_SCHEME_FILE cannot be used: ${messageOf(error)}` };
+  }
 }
 
 /** In Kubernetes, `minio.DOMAIN` is the name of the Service. As a domain of its own, it is not taken for a bucket. */

@@ -46,7 +46,7 @@ export async function chooseVolumes({ args, flags, minio, bitnami, fallback, for
   return { volumes: wanted, ...(args !== undefined && { notice }) };
 }
 
-function hasStore(directory: string): boolean {
+export function hasStore(directory: string): boolean {
   return isMinioVolume(directory) || hasRunIn(directory);
 }
 

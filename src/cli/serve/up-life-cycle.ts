@@ -18,6 +18,7 @@ import { refuseMinioVolume } from "../../host/minio/migration-record.ts";
 import { provisionStorage, recordNoStorage } from "../../host/provisioning/redundancy.ts";
 import { SINGLE_SERVER } from "../../host/provisioning/start-record.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
+import { noteHttps } from "../../host/supervisor/https-note.ts";
 import {
   DATA_DEFAULT,
   makeDataDir,
@@ -202,6 +203,7 @@ class UpLifeCycle {
     const front = this.#front;
     if (front === undefined) this.#noteHealth(processes[0]?.http ?? "", READY_ROUTE);
     else this.#noteHealth(front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
+    if (front !== undefined) noteHttps(this.#output, this.#dataDir, this.#options.front?.s3.tls !== undefined);
     if (secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(secretsFile, front.s3);
     await mirror?.start(this.#cluster.address);
     await backup?.start(() => this.#cluster.address);

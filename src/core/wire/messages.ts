@@ -1834,6 +1834,8 @@ export interface Launch {
   readonly helmRelease?: string;
   /** for a SuperNode of a list: HOST:PORT of the DataNode on the same disk */
   readonly beside?: string;
+  /** why its `qdfs server` serves plain HTTP although the settings may ask for HTTPS */
+  readonly httpsProblem?: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */

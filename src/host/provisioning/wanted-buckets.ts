@@ -6,6 +6,7 @@ import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-setti
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
+import { findReasonToStayPrivate } from "./deleted-bucket.ts";
 import { applyOnce, POSTPONED, PUBLIC, type Standing, type Starter, warnNotApplied } from "./start-record.ts";
 
 const LISTING_WAIT_MS = 30_000;
@@ -61,39 +62,47 @@ async function provisionBucket(
 ): Promise<void> {
   const { client, runtime, by, log } = admin;
   const buckets = new Buckets(client, runtime);
-  const isNew = await createIfMissing(admin, buckets, name, publicRead === true && standing !== "unchanged");
+  const publish = shellCommand`qdfs bucket set ${name} --public read`;
+  const created = await createIfMissing(admin, buckets, { name, publicRead }, standing);
+  if (created?.whyPrivate !== undefined) {
+    const what = `the bucket ${name} is declared public, but was created again as a private one`;
+    return log.warning(`${what}, because ${created.whyPrivate}. To publish it, run: ${publish}`, {
+      notApplied: what,
+      command: publish,
+    });
+  }
+  if (created !== undefined && standing !== "edited")
+    log.notice(
+      `the bucket ${name} was missing, and has been created as declared: ${publicRead ? "anybody may read its objects" : "it is private"}`,
+    );
   if (publicRead === undefined) return;
   const settings = await buckets.require(name);
   if (!publicRead && settings.publicGrants !== undefined) await watch.beginClosing(name);
   if (settings.publicRead === publicRead) return;
   if (publicRead && standing !== "edited")
-    return warnNotApplied(
-      log,
-      `the bucket ${name} is declared public, but ${isNew ? "was created again as a private one" : "keeps its access"}`,
-      standing,
-      shellCommand`qdfs bucket set ${name} --public read`,
-    );
+    return warnNotApplied(log, `the bucket ${name} is declared public, but keeps its access`, standing, publish);
   await watch.begin();
   await buckets.setPublicRead(name, publicRead, by);
   log.notice(`the bucket ${name} is now ${publicRead ? "public" : "private"}, as declared`);
 }
 
-/** Returns whether it was missing. A new bucket needs a complete listing, which a cluster may lack just after its start. */
+/** Returns undefined if it exists. A new bucket needs a complete listing, which a cluster may lack just after its start. */
 async function createIfMissing(
-  { runtime, by }: Administrator,
+  { client, runtime, by }: Administrator,
   buckets: Buckets,
-  name: string,
-  publicRead: boolean,
-): Promise<boolean> {
+  { name, publicRead = false }: WantedBucket,
+  standing: Standing,
+): Promise<{ readonly whyPrivate: string | undefined } | undefined> {
   const exhausted = () => new QdfsError("CLUSTER_WAITING", `the bucket ${name} cannot be created until all DataNodes respond`);
   const limit = deadline(runtime.clock, LISTING_WAIT_MS);
   try {
-    await retry({ limit, on: isUnavailable, between: backoff(runtime, 50, 1_000), exhausted }, () =>
-      buckets.create(name, by, false, { publicRead }),
-    );
-    return true;
+    return await retry({ limit, on: isUnavailable, between: backoff(runtime, 50, 1_000), exhausted }, async () => {
+      const whyPrivate = publicRead && standing !== "edited" ? await findReasonToStayPrivate(client, name) : undefined;
+      await buckets.create(name, by, false, { publicRead: publicRead && whyPrivate === undefined });
+      return { whyPrivate };
+    });
   } catch (error) {
     if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
-    return false;
+    return undefined;
   }
 }

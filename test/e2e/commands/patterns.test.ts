@@ -44,7 +44,7 @@ test("plain ls skips and names a directory without a marker, unless the pattern 
   expect(await run("ls /dumps/pg/y*")).toMatchObject({ stdout: "/dumps/pg/yearly/3.sql\n", stderr: "" });
 });
 
-test("recursive commands name only the matches that have no marker, even with -q", async () => {
+test("recursive commands name only the matches that have no marker, even with -q --json", async () => {
   await store("/people", "ann/keep", "ann/tmp1", "ann/tmp2/", "ann/tmp2/a", "ann/tmpl/letter");
   for (const line of ["ls -r P", "du P", "cp -r P /copies/", "mv --dry-run P /moved/", "rm -rf P"]) {
     const { stderr } = await run(`${line.replace("P", "/people/*/tmp*")} -q --json`);
@@ -55,8 +55,9 @@ test("recursive commands name only the matches that have no marker, even with -q
 
 test("** keeps and names a directory without a marker, and the advised pattern deletes it", async () => {
   await store("/site", "a/.git/config", "a/page", "b/.git/", "b/.git/sub/.git/config");
-  expect((await run("rm -qrn /site/**/*")).stderr).toBe("");
-  const { stderr } = await run("rm -qrf /site/**/.git");
+  expect((await run("rm -qrn --json /site/**/*")).stderr).toBe("");
+  expect((await run("rm -qrn /site/**/.git")).stderr).toBe("");
+  const { stderr } = await run("rm -rf /site/**/.git");
   expect(stderr.match(/^ {2}\/.*/gm)).toEqual(["  /site/a/.git/"]);
   expect((await run("rm -f /site/**/.git")).stderr).toContain("/site/a/.git/");
   expect(await list("/site")).toEqual(["a/.git/config", "a/page"]);

@@ -252,9 +252,41 @@ test("a single server trusts no edit after a start that the record has missed, a
   expect(await readAccess("missed")).toBe("public");
 });
 
-test("an unchanged flag brings a deleted public bucket back private, and says so", async () => {
-  await start("h", ["deleted:public"]);
-  await shared.client.remove("/deleted/");
-  expect(await start("h", ["deleted:public"])).toMatch(/created again as a private one.*qdfs bucket set deleted --public read/);
-  expect(await readAccess("deleted")).toBe("private");
+const deleteBucket = (name: string) => new Buckets(shared.target.client, runtime).remove(name, "owner");
+
+async function fillTrash(name: string): Promise<void> {
+  await shared.client.put(`/${name}/old`, Buffer.from("old"));
+  await shared.client.remove(`/${name}/old`);
+}
+
+test.each([
+  ["by-s3", deleteBucket],
+  ["by-rm", (name: string) => shared.client.remove(`/${name}/`)],
+])("a deleted bucket returns as declared, unless it was private: %s", async (name, remove) => {
+  await start(name, [`${name}:public`]);
+  await fillTrash(name);
+  await remove(name);
+  expect(await start(name, [`${name}:public`])).toContain("created as declared: anybody may read");
+  expect(await readAccess(name)).toBe("public");
+  await close(name);
+  await remove(name);
+  expect(await start(name, [`${name}:public`])).toMatch(/not public when it was deleted.*--public read/);
+  await start(name, [`${name}:public`]);
+  expect(await readAccess(name)).toBe("private");
+});
+
+test("a private directory does not inherit the access of an earlier bucket", async () => {
+  await start("h", ["reused:public"]);
+  await deleteBucket("reused");
+  await Bun.sleep(2);
+  await shared.client.makeDirectory("/reused");
+  await shared.client.remove("/reused/");
+  await start("h", ["reused:public"]);
+  expect(await readAccess("reused")).toBe("private");
+});
+
+test("a bucket whose former access is unknown stays private only if old content remains", async () => {
+  await fillTrash("trashed");
+  expect(await start("forgetful", ["trashed:public", "bare:public"])).toMatch(/trashed .*former access is unknown/);
+  expect([await readAccess("trashed"), await readAccess("bare")]).toEqual(["private", "public"]);
 });

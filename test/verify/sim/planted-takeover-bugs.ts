@@ -8,8 +8,16 @@ export const TAKEOVER_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/cli/serve/server-port.ts", "test/cli/minio-set-ups.test.ts", [
     ["a store chooses its port at every start", "chosen !== undefined", "false", "chosen port"],
   ]),
-  ...disabledGuards("src/cli/serve/minio-certs.ts", "test/cli/minio-set-ups.test.ts", [
-    ["required HTTPS falls back to HTTP", 'if (minio.scheme === "https")', "if (false)", "for TLS"],
+  ...disabledGuards("src/cli/serve/minio-certs.ts", "test/cli/start-settings.test.ts", [
+    ["required HTTPS falls back to HTTP", "!hasServedHttps", "true", "this release"],
+  ]),
+  ...disabledGuards("src/cli/serve/stray-words.ts", "test/cli/stray-words.test.ts", [
+    ["a comment hides a disk with data", "candidates.length === 0", "true", "stays a disk"],
+    ["a stray word becomes a disk", "stray === undefined", "true", "does not grow"],
+  ]),
+  ...disabledGuards("src/host/provisioning/deleted-bucket.ts", "test/host/provisioning/starts.test.ts", [
+    ["a closed bucket returns public", "wasPublic === false", "false", "returns as declared"],
+    ["a bucket with an unknown past returns public", "wasPublic === undefined", "false", "former access"],
   ]),
   ...disabledGuards("src/cli/serve/minio-env-file.ts", "test/cli/minio-set-ups.test.ts", [
     ["the file of variables replaces a given key", "env[KMS_VARIABLE] ||", "", "other commands"],

@@ -7,6 +7,7 @@ import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { hasMinioObjects } from "../../../host/minio/bare-objects.ts";
 import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { noteAddress } from "../../../host/supervisor/address-note.ts";
+import { hasServedHttps } from "../../../host/supervisor/https-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
@@ -19,7 +20,7 @@ import {
   withoutOwnerChange,
 } from "../../flags/prepare-flags.ts";
 import type { Output } from "../../output/output.ts";
-import { findCertificates } from "../../serve/minio-certs.ts";
+import { describeHttpsProblem, findCertificates, refuseDowngrade } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
 import {
   bucketDirectories,
@@ -123,6 +124,8 @@ export class MinioServerCommand extends UpCommand {
   /** These are passed on to the servers as flags, so that the doctor learns of a directory that is not served. */
   servedData: string | undefined;
   unservedData: string | undefined;
+  /** This is passed on in the same way. */
+  httpsProblem: string | undefined;
   override port = Option.String("--port", AUTO_PORT, {
     description: `PORT port of the first SuperNode; 0: free ports for all (default: ${DEFAULTS.supernode.port}, or a higher one if that is in use at the first start of a single directory)`,
   });
@@ -144,14 +147,24 @@ export class MinioServerCommand extends UpCommand {
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it combines many flags
   private async runServer(output: Output): Promise<Exit> {
     prepareRateOf(this); // A bad value is refused before anything is written.
+    if (this.noS3) {
+      const hint = "for a cluster without S3, use `qdfs up --no-s3`";
+      throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with `qdfs server`, which always serves S3", { hint });
+    }
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
     const minio = minioSettingsOf(process.env);
     const s3 = parseListenAddress(this.address ?? minio.address, "--address");
     const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
     const volumes = await this.volumesOf(minio, output);
-    const { certificate, authoritiesDir, notices: tlsNotices } = findCertificates(this, minio, homeDirectory());
-    const notices = [...minio.notices, ...tlsNotices, ...(this.noS3 || (givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
+    const { certificate, authoritiesDir, notices: tlsNotices, problem } = findCertificates(this, minio, homeDirectory());
+    this.httpsProblem = problem && describeHttpsProblem(problem);
+    const checkHttps = (wasHttps: boolean): void => {
+      refuseDowngrade(problem, wasHttps);
+      const { httpsProblem } = this;
+      if (httpsProblem !== undefined) output.warning(`warning: serving plain HTTP: ${httpsProblem}`, { httpsProblem });
+    };
+    const notices = [...minio.notices, ...tlsNotices, ...((givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
     if (existsSync(authoritiesDir)) {
       const { trustAuthoritiesIn } = await import("../../../host/local/authorities.ts");
       for (const notice of trustAuthoritiesIn(authoritiesDir)) output.notice(notice);
@@ -191,6 +204,7 @@ export class MinioServerCommand extends UpCommand {
         parity: minio.parity,
         childArguments,
         onEndpoint,
+        checkHttps,
       });
     }
     const [data] = volumes;
@@ -198,6 +212,7 @@ export class MinioServerCommand extends UpCommand {
     if (this.machine !== undefined)
       throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
     if (data !== undefined && !this.temp) await this.awaitDisk(output, data);
+    checkHttps(data !== undefined && hasServedHttps(data));
     requirePreparedFlags(data, { ...this, kmsVariable: minio.kms?.variable });
     const encryption = await encryptionOfDirectory(this, minio.kms, data);
     const hooks = await this.takeoverOf(data, minio.kms?.key, output);
@@ -243,12 +258,14 @@ export class MinioServerCommand extends UpCommand {
   /** Chooses the directories or URLs, and reports those that are named but not served. */
   private async volumesOf(minio: MinioSettings, output: Output): Promise<readonly string[]> {
     const listOf = (path: string | undefined): readonly string[] | undefined => (path === undefined ? undefined : [path]);
+    const { splitVolumes, withoutComment } = await import("../../serve/stray-words.ts");
+    const say = (text: string): void => output.notice(text);
     const { volumes, unserved, notice } = await chooseVolumes({
-      args: this.directories.length > 0 ? this.directories : undefined,
-      flags: this.volumes?.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/)) ?? listOf(this.data),
-      minio: minio.volumes,
-      bitnami: minio.dataDir,
-      former: minio.formerVolumes,
+      args: withoutComment(this.directories.length > 0 ? this.directories : undefined, say),
+      flags: withoutComment(this.volumes?.flatMap(splitVolumes), say) ?? listOf(this.data),
+      minio: withoutComment(minio.volumes, say),
+      bitnami: withoutComment(minio.dataDir, say),
+      former: withoutComment(minio.formerVolumes, () => {}),
       fallback: listOf(this.defaultData),
     });
     if (notice !== undefined) output.notice(notice);

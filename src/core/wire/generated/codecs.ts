@@ -3453,7 +3453,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.endpoint != null) { w.uint32(322).fork(); writeS3Endpoint(w, m.endpoint); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "" };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "", httpsProblem: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3467,6 +3467,7 @@ function readLaunch(r: StrictReader, outer: number): Message {
       case 64: m.storeNodes = r.uint32(); break;
       case 74: m.helmRelease = r.string(); break;
       case 82: m.beside = r.string(); break;
+      case 90: m.httpsProblem = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3484,6 +3485,7 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.storeNodes != null) w.uint32(64).uint32(m.storeNodes);
   if (m.helmRelease != null) w.uint32(74).string(m.helmRelease);
   if (m.beside != null) w.uint32(82).string(m.beside);
+  if (m.httpsProblem != null) w.uint32(90).string(m.httpsProblem);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };

@@ -56,6 +56,13 @@ export class Machine {
     return this.#member?.state.record;
   }
 
+  /** Records whether this start serves HTTPS. */
+  async noteHttps(servedHttps: boolean): Promise<void> {
+    if ((this.record?.servedHttps ?? false) === servedHttps) return;
+    this.#member?.state.update({ servedHttps });
+    await this.#member?.state.stored();
+  }
+
   get serving(): readonly ReadyLine[] {
     return this.#member?.servers.serving ?? [];
   }
