@@ -43,7 +43,6 @@ import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
-import { refuseStrayWords } from "../serve/stray-words.ts";
 import type { ChildArguments, SupervisorFlags } from "../serve/supervisor-flags.ts";
 import { prepareBackup } from "../serve/up-backup.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
@@ -62,6 +61,7 @@ import {
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 import { openTakeover, planMove, removeMinioFiles } from "./minio-drives.ts";
 import { localizeSingleHost } from "./single-host.ts";
+import { refuseStrayWords } from "./stray-words.ts";
 
 export interface MachineCommand {
   readonly flags: SupervisorFlags & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;

@@ -43,7 +43,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_STS_DURATION: "the maximum duration of an OpenID Connect session",
     MINIO_CONFIG_ENV_FILE: "a [file of variables](../start/one-machine.md#minios-arguments-and-variables)",
     "MINIO_SCHEME MINIO_SCHEME_FILE":
-      "`https` [asks for a certificate](../start/one-machine.md#a-missing-certificate), and `http` ignores the one in `MINIO_CERTS_DIR`",
+      "`https` [asks for a certificate](../operations/configuration.md#a-missing-certificate), and `http` ignores the one in `MINIO_CERTS_DIR`",
     MINIO_CERTS_DIR: "used if `--certs-dir` has no certificate (default with `https`: `/certs`)",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
       "[the data directory](../start/one-machine.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",

@@ -11,7 +11,7 @@ export const TAKEOVER_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/cli/serve/minio-certs.ts", "test/cli/start-settings.test.ts", [
     ["required HTTPS falls back to HTTP", "!hasServedHttps", "true", "this release"],
   ]),
-  ...disabledGuards("src/cli/serve/stray-words.ts", "test/cli/stray-words.test.ts", [
+  ...disabledGuards("src/cli/machines/stray-words.ts", "test/cli/stray-words.test.ts", [
     ["a comment hides a disk with data", "candidates.length === 0", "true", "stays a disk"],
     ["a stray word becomes a disk", "stray === undefined", "true", "does not grow"],
   ]),

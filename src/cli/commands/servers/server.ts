@@ -258,7 +258,7 @@ export class MinioServerCommand extends UpCommand {
   /** Chooses the directories or URLs, and reports those that are named but not served. */
   private async volumesOf(minio: MinioSettings, output: Output): Promise<readonly string[]> {
     const listOf = (path: string | undefined): readonly string[] | undefined => (path === undefined ? undefined : [path]);
-    const { splitVolumes, withoutComment } = await import("../../serve/stray-words.ts");
+    const { splitVolumes, withoutComment } = await import("../../machines/stray-words.ts");
     const say = (text: string): void => output.notice(text);
     const { volumes, unserved, notice } = await chooseVolumes({
       args: withoutComment(this.directories.length > 0 ? this.directories : undefined, say),

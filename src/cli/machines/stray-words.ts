@@ -7,7 +7,7 @@ import { shellCommand, shellQuote } from "../../core/base/shell.ts";
 import { expandRanges } from "../../host/local/path-ranges.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { clusterRootOf, isMachineDirectory } from "../../host/supervisor/up-directory.ts";
-import { hasStore } from "./server-volumes.ts";
+import { hasStore } from "../serve/server-volumes.ts";
 
 type Words = readonly string[];
 
