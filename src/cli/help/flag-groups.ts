@@ -11,7 +11,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   Security: `s3-access-key-file s3-secret-key-file cluster-secret-file secrets-file secure insecure recovery-key
     recovery-key-file keys-from tls-cert tls-key certs-dir oidc cors-origin public-metrics encrypt key-file old-key-file`,
   Logs: "log-format access-log access-log-size audit audit-size audit-anchor webhook webhook-format",
-  Backup: "backup-to backup-at backup-keep backup-key",
+  Backup: "backup-to backup-at backup-keep backup-keep-monthly backup-exclude backup-key",
   Mirror: "mirror mirror-every mirror-keep mirror-max-delete",
   "From MinIO": "leave-out ignore-minio remove-minio config-dir",
   "After a failure": "restored recover-from without-others new-keys timeout",

@@ -1,7 +1,7 @@
 /** The scheduled backups of `qdfs up` and `qdfs server`. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { parseBackupPeriod } from "../flags/backup-flags.ts";
+import { parseBackupPeriod, parseExcludedBuckets, parseMonthCount } from "../flags/backup-flags.ts";
 import { BACKUP_AT_DEFAULT } from "../flags/defaults.ts";
 import type { Output } from "../output/output.ts";
 
@@ -9,6 +9,8 @@ export interface BackupFlags {
   readonly backupTo: string | undefined;
   readonly backupAt: string | undefined;
   readonly backupKeep: string | undefined;
+  readonly backupKeepMonthly: string | undefined;
+  readonly backupExclude: readonly string[] | undefined;
   readonly backupKey: string | undefined;
 }
 
@@ -25,7 +27,11 @@ export interface UpBackup {
  */
 export async function prepareBackup(flags: BackupFlags, output: Output): Promise<UpBackup | undefined> {
   const { backupTo: target, backupAt: at = BACKUP_AT_DEFAULT, backupKeep: keep, backupKey: key } = flags;
+  const keepMonthly = parseMonthCount(flags.backupKeepMonthly);
+  const excluded = parseExcludedBuckets(flags.backupExclude ?? []);
   if (target === undefined) {
+    if (keepMonthly !== undefined || excluded.length > 0)
+      throw new QdfsError("BAD_USAGE", "--backup-keep-monthly and --backup-exclude need --backup-to");
     // The key alone is allowed, because QDFS_BACKUP_KEY_FILE also serves the commands that are typed in a container.
     if ((flags.backupAt ?? keep) === undefined) return undefined;
     throw new QdfsError("BAD_USAGE", "--backup-at and --backup-keep need --backup-to");
@@ -40,7 +46,13 @@ export async function prepareBackup(flags: BackupFlags, output: Output): Promise
   ]);
   parseTimesOfDay(at);
   const keepMs = parseBackupPeriod(keep, output);
-  const passedOn = [`--to=${target}`, ...(keep ? [`--keep=${keep}`] : []), ...(key ? [`--backup-key=${key}`] : [])];
+  const passedOn = [
+    `--to=${target}`,
+    ...(keep ? [`--keep=${keep}`] : []),
+    ...(keepMonthly === undefined ? [] : [`--keep-monthly=${keepMonthly}`]),
+    ...excluded.map((bucket) => `--exclude=${bucket}`),
+    ...(key ? [`--backup-key=${key}`] : []),
+  ];
   const say = (text: string): void => output.notice(oneLine(text), "backup");
   const stopping = new AbortController();
   const { signal } = stopping;

@@ -1,16 +1,19 @@
 /** Runs `qdfs backup --list`, `--verify` and `--expire`, which need no cluster. */
+
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
+import { formatExcluded } from "../../core/cluster/health/backup-status.ts";
 import type { Backup } from "../../host/backup/format/backup.ts";
-import { type InexactDirectory, notesOf } from "../../host/backup/format/notes.ts";
+import { excludedFrom, type InexactDirectory, notesOf } from "../../host/backup/format/notes.ts";
 import { type Generation, numberOf } from "../../host/backup/format/records.ts";
 import { type Retention, readRetention } from "../../host/backup/format/retention.ts";
 import { type ExpiryResult, expireOnly } from "../../host/backup/save/expire.ts";
 import { GENERATIONS_MIN } from "../../host/backup/save/expiry-plan.ts";
 import { formatInexact } from "../../host/backup/save/inexact.ts";
 import { BackupLock } from "../../host/backup/save/lock.ts";
+import { MonthlyGenerations } from "../../host/backup/save/monthly.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
 import { type Output, table } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
@@ -21,12 +24,22 @@ interface GenerationRow extends Omit<Generation, "problems" | "pins" | "lists" |
   readonly complete: boolean;
   /** Null for a generation of 0.5.0, which saved no particular moment. */
   readonly inexact: readonly InexactDirectory[] | null;
+  readonly excluded: readonly string[];
+}
+
+interface ListedRow extends GenerationRow {
+  readonly pinned: string | null;
+  readonly monthly: boolean;
 }
 
 export function generationRow(generation: Generation): GenerationRow {
   const { name, startedAtMs, finishedAtMs, clusterId, files, versions, sizeBytes, problemCount } = generation;
   const counts = { files, versions, sizeBytes, problemCount };
-  const state = { complete: problemCount === 0, inexact: notesOf(generation).inexact ?? null };
+  const state = {
+    complete: problemCount === 0,
+    inexact: notesOf(generation).inexact ?? null,
+    excluded: excludedFrom(generation),
+  };
   return { generation: numberOf(name), name, startedAtMs, finishedAtMs, clusterId, ...counts, ...state };
 }
 
@@ -37,21 +50,22 @@ export function warn(output: Output, text: string): void {
 /** @throws QdfsError CORRUPT after the intact generations were printed */
 export async function listGenerations(output: Output, backup: Backup): Promise<Exit> {
   const names = await backup.generationNames();
-  const rows: (GenerationRow & { readonly pinned: string | null })[] = [];
+  const found: Omit<ListedRow, "monthly">[] = [];
   let newest: Generation | undefined;
   for (const name of names.toReversed()) {
     try {
       const generation = await backup.readGeneration(name);
       newest ??= generation;
       const reasons = newest.pins.filter((pin) => pin.generation === name).map(({ why }) => why);
-      rows.unshift({ ...generationRow(generation), pinned: reasons.join("; ") || null });
+      found.push({ ...generationRow(generation), pinned: reasons.join("; ") || null });
     } catch (error) {
       if (codeOf(error) !== "CORRUPT") throw error;
       warn(output, messageOf(error));
     }
   }
-  const stateOf = ({ complete, problemCount, pinned }: (typeof rows)[number]): string =>
-    (complete ? "complete" : `lacks ${formatFiles(problemCount)}`) + (pinned === null ? "" : `, pinned: ${oneLine(pinned)}`);
+  const retention = await readRetention(backup, newest);
+  const months = new MonthlyGenerations(retention.keepMonthly);
+  const rows = found.map((row) => ({ ...row, monthly: months.add(row) === "monthly" })).reverse();
   if (names.length === 0) output.notice(noGeneration(backup));
   else if (output.options.json) for (const row of rows) output.row(row);
   else {
@@ -61,13 +75,22 @@ export async function listGenerations(output: Output, backup: Backup): Promise<E
       { title: "FILES", cell: (row) => formatCount(row.files), right: true },
       { title: "VERSIONS", cell: (row) => formatCount(row.versions), right: true },
       { title: "SIZE", cell: (row) => formatSize(row.sizeBytes), right: true },
-      { title: "STATE", cell: (row) => [stateOf(row), ...formatInexact(row.inexact ?? [])].join("; ") },
+      { title: "STATE", cell: formatState },
     ]);
     output.text(text);
-    output.notice(formatRetention(await readRetention(backup, newest)));
+    output.notice(formatRetention(retention));
   }
   if (rows.length === names.length) return Exit.DONE;
   throw new QdfsError("CORRUPT", `${formatMany(names.length - rows.length, "generation")} cannot be read`);
+}
+
+function formatState({ complete, problemCount, monthly, pinned, inexact, excluded }: ListedRow): string {
+  const states = [complete ? "complete" : `lacks ${formatFiles(problemCount)}`];
+  if (monthly) states.push("monthly");
+  if (pinned !== null) states.push(`pinned: ${oneLine(pinned)}`);
+  const parts = [states.join(", "), ...formatInexact(inexact ?? [])];
+  if (excluded.length > 0) parts.push(formatExcluded(excluded));
+  return parts.join("; ");
 }
 
 /** @throws QdfsError CORRUPT; NOT_FOUND if there is nothing to restore */
@@ -96,15 +119,20 @@ export async function verifyGenerations(output: Output, backup: Backup, percent:
   });
 }
 
-export async function expireGenerations(output: Output, backup: Backup, keepMs: number | undefined): Promise<Exit> {
+export async function expireGenerations(
+  output: Output,
+  backup: Backup,
+  keepMs: number | undefined,
+  keepMonthly: number | undefined,
+): Promise<Exit> {
   const lock = new BackupLock(backup.target, realRuntime("quiet").timers);
   cleanUpIfInterrupted(() => lock.release());
-  const expired = await expireOnly(backup, lock, keepMs);
+  const expired = await expireOnly(backup, lock, keepMs, keepMonthly);
   output.row({ event: "done", ...expired }, formatExpired(expired));
   if (expired.heldBack) warn(output, expired.heldBack);
   else if (expired.expiredGenerations === 0 && !output.options.json)
     output.notice(
-      `the last ${GENERATIONS_MIN} complete generations and pinned ones stay, whatever --keep says. To give one up, delete its file in ${backup.target.address}/generations, and run this command again`,
+      `the last ${GENERATIONS_MIN} complete generations, monthly ones and pinned ones stay, whatever --keep says. To give one up, delete its file in ${backup.target.address}/generations, and run this command again`,
     );
   return Exit.DONE;
 }
@@ -122,9 +150,13 @@ function formatPeriod(keepMs: Retention["keepMs"]): string {
   return typeof keepMs === "number" ? `generations are kept for ${formatDuration(keepMs)}` : "no period is remembered";
 }
 
-function formatRetention({ keepMs, exempt }: Retention): string {
-  const period = formatPeriod(keepMs);
-  return exempt.length === 0 ? period : `${period}; exempt from pins: ${exempt.map((name) => JSON.stringify(name)).join(", ")}`;
+function formatRetention({ keepMs, keepMonthly, exempt, excluded = [] }: Retention): string {
+  const parts = [formatPeriod(keepMs)];
+  if (keepMonthly)
+    parts.push(`monthly generations are kept for ${keepMonthly === "lost" ? "all months" : formatMany(keepMonthly, "month")}`);
+  if (exempt.length > 0) parts.push(`exempt from pins: ${exempt.map((name) => JSON.stringify(name)).join(", ")}`);
+  if (excluded.length > 0) parts.push(`the next run ${formatExcluded(excluded)}`);
+  return parts.join("; ");
 }
 
 function noGeneration({ target }: Backup): string {

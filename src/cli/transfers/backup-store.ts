@@ -6,9 +6,11 @@ import type { Client } from "../../client/connect.ts";
 import { codeOf, Exit, isOperatingFailure, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatDuration, formatFiles, formatSize } from "../../core/base/units.ts";
+import { formatExcluded } from "../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type BackupRun, recordBackupRun } from "../../frontends/buckets/backup-runs.ts";
 import { Backup } from "../../host/backup/format/backup.ts";
+import { excludedFrom } from "../../host/backup/format/notes.ts";
 import { LOCKS, numberOf, type Pin, type Problem } from "../../host/backup/format/records.ts";
 import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
@@ -68,7 +70,7 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
       : `generation ${numberOf(name)} is incomplete: ${formatFiles(problemCount)} could not be saved`;
   const losses = pins.filter(({ why }) => why !== UNCONFIRMED_RESTORE).toReversed();
   const { backupId, findings } = saved;
-  const newest = { backupId, number: numberOf(name) };
+  const newest = { backupId, number: numberOf(name), excluded: excludedFrom(saved.generation) };
   await record({ problem, newest, findings, pinned: losses.map(describePin).join("\n") || null, heldBack: saved.heldBack });
   printResult(output, saved);
   if (problem === undefined) return Exit.DONE;
@@ -158,6 +160,8 @@ function printResult(output: Output, { generation, ...counts }: SavedBackup): vo
     `generation ${numberOf(name)}: ${formatFiles(files)}, ${formatSize(sizeBytes)}`,
     `${formatCount(counts.changedFiles)} new or changed, ${formatSize(counts.addedBytes)} added in ${formatDuration(finishedAtMs - startedAtMs)}`,
   ];
+  const excluded = excludedFrom(generation);
+  if (excluded.length > 0) parts.push(formatExcluded(excluded));
   if (counts.expiredGenerations > 0) parts.push(formatExpired(counts));
   const pins = generation.pins.map((pin) => ({ ...pin, generation: numberOf(pin.generation) }));
   output.row({ event: "done", ...generationRow(generation), ...counts, pins }, parts.join("; "));

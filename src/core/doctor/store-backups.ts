@@ -2,7 +2,7 @@
 import { shellCommand } from "../base/shell.ts";
 import { oneLine } from "../base/text.ts";
 import { formatDuration } from "../base/units.ts";
-import { type BackupStatus, needsAttention, targetWords } from "../cluster/health/backup-status.ts";
+import { type BackupStatus, formatExcluded, needsAttention, targetWords } from "../cluster/health/backup-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
@@ -16,7 +16,7 @@ export function backupFindings({ backups = [] }: Pick<Observations, "backups">):
 export function formatBackups({ backups }: Pick<Observations, "backups">): readonly string[] {
   if (backups?.length === 0) return ["no backup of the files is recorded   # qdfs backup --to TARGET"];
   return (backups ?? []).map((backup) =>
-    oneLine(`backup to ${backup.target}${formatSchedule(backup)}: ${formatSuccess(backup)}`),
+    oneLine(`backup to ${backup.target}${formatSchedule(backup)}: ${formatSuccess(backup)}${formatExclusions(backup)}`),
   );
 }
 
@@ -24,6 +24,10 @@ function formatSchedule({ schedule, hasScheduleEnded, cron }: BackupStatus): str
   if (schedule !== null && !hasScheduleEnded) return `, daily at ${schedule}`;
   if (cron !== undefined) return `, on the cron schedule ${JSON.stringify(cron)}`;
   return hasScheduleEnded ? ", no longer scheduled" : "";
+}
+
+function formatExclusions({ excluded = [] }: BackupStatus): string {
+  return excluded.length === 0 ? "" : `; it ${formatExcluded(excluded)}`;
 }
 
 function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {

@@ -47,7 +47,7 @@ const TargetRecord = v.looseObject({
   /** Findings that are stored apart, because servers of 0.6.0 raise an alert for any kind that they do not know. */
   notes: Findings,
   /** The latest generation. The ID tells disks apart that take turns at one mount point. */
-  newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number() })),
+  newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number(), excluded: v.optional(v.array(v.string())) })),
   pinned: v.optional(v.string()),
   heldBack: v.optional(v.string()),
   schedule: v.optional(Schedule),

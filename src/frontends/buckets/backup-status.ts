@@ -55,6 +55,7 @@ export function backupStatuses(records: readonly TargetRecord[], nowMs: number):
       hasScheduleEnded: isScheduled && !hasRunningSchedule(record, nowMs),
       cron,
       heldBack,
+      excluded: record.newest?.excluded,
       problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
       findings: [...findings, ...notes],
       pinned: pinned ?? null,

@@ -19,7 +19,10 @@ const packOf = (index: number) => `packs/${String(index).padStart(32, "0")}`;
 const listOf = (index: number) => `lists/${NAME}/${String(index).padStart(8, "0")}`;
 
 /** Each file is a path and its versions. Each gets a list of its own, and each word of its content a pack. */
-function backupOf(files: readonly (readonly [string, ...(string | object)[]])[], { secret = undefined, problems = [] } = {}) {
+function backupOf(
+  files: readonly (readonly [string, ...(string | object)[]])[],
+  { secret = undefined, problems = [], settings = undefined } = {},
+) {
   const [directory, dataKey] = [newDir(), randomBytes(32)];
   const seal = (name: string, bytes: Uint8Array) => (secret ? new SealingKey(dataKey).seal(name, bytes) : bytes);
   const write = (name: string, bytes: Uint8Array | string) => {
@@ -52,7 +55,7 @@ function backupOf(files: readonly (readonly [string, ...(string | object)[]])[],
     const sha256 = writeJson(listOf(index), { path, versions: versions.map(versionOf) });
     return { name: listOf(index), first: path, last: path, sha256 };
   });
-  writeJson(`generations/${NAME}`, { lists, problems, problemCount: problems.length });
+  writeJson(`generations/${NAME}`, { lists, problems, settings, problemCount: problems.length });
   const key = secret ? new SealingKey(secret).seal("data key", dataKey).toString("base64") : null;
   write("qdfs-backup.json", JSON.stringify({ format: 1, key }));
   return directory;
@@ -171,4 +174,9 @@ test.if(LONG)("the script takes each form of the key, and says why it cannot ope
   expect(withKey(secret, "--generation", NAME).files).toEqual({ a: "one two" });
   writeFileSync(join(backup, "qdfs-backup.json"), '{"format":2}');
   expect(withKey(secret)).toMatchObject(failure("it has format 2"));
+});
+
+test.if(HAS_PYTHON)("the script names the buckets that are left out", () => {
+  const backup = backupOf([["/a", "a"]], { settings: { users: { backupNotes: { excluded: ["/cache/"] } } } });
+  expect(extract(backup)).toMatchObject({ exit: 0, said: expect.stringContaining("leaves out the files of '/cache/'") });
 });

@@ -50,7 +50,7 @@ const EXPIRY = foundBy("host/backup/save/expire", [
   bug(
     "remembered-period-ignored",
     "--expire without --keep keeps nothing",
-    edit("save/expire", "keepMs ?? (await readRetention(backup, generation)).keepMs", "keepMs ?? 0"),
+    edit("save/expire", "keepMs ?? remembered.keepMs", "keepMs ?? 0"),
   ),
   bug(
     "expiry-without-a-period",
@@ -645,8 +645,27 @@ const RESTORE = [
   ]),
 ];
 
+const MONTHLY = foundBy("host/backup/save/monthly", [
+  bug(
+    "monthly-generation-expires",
+    "a monthly generation expires like any other",
+    edit("save/expiry-plan", '&& role !== "monthly"', ""),
+  ),
+  bug(
+    "monthly-count-lost",
+    "monthly generations expire after their number was lost",
+    edit("format/retention", "&& (await hasExpiryGuard(backup))", "&& false"),
+  ),
+  bug(
+    "monthly-without-guard",
+    "an older release can expire monthly generations",
+    edit("save/retention-policy", "if (keepMonthly) await writeExpiryGuard(backup);", ""),
+  ),
+]);
+
 export const BACKUP_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...EXPIRY,
+  ...MONTHLY,
   ...LOCK,
   ...RETENTION,
   ...RUN,

@@ -13,7 +13,13 @@ import { writeDurably } from "../../../host/local/replace-file.ts";
 import { processTimers } from "../../../host/supervisor/time-limit.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { backupKeyFlag, parseBackupPeriod } from "../../flags/backup-flags.ts";
+import {
+  backupKeyFlag,
+  parseBackupPeriod,
+  parseExcludedBuckets,
+  parseExemptBucket,
+  parseMonthCount,
+} from "../../flags/backup-flags.ts";
 import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -41,6 +47,10 @@ export class BackupCommand extends ClientCommand {
       --adopt pins the old store's last generation if a part of it was never restored, even with --accept. --expire deletes the
       old generations without making a backup, which frees space on a full target. Its --keep applies only once.
 
+      --keep-monthly also keeps the last generation of each of that many months. Releases before 0.9.0 then refuse to expire the
+      backup. --exclude leaves out the files of a bucket, but still saves its settings. The backup remembers both, until a run has
+      --keep-monthly 0 or --unexclude. With --expire, --keep-monthly applies only once.
+
       --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that
       content again.
 
@@ -52,6 +62,8 @@ export class BackupCommand extends ClientCommand {
       ["Create a backup and its key", "$0 backup --to /mnt/usb/store --init --backup-key backup.key"],
       ["Add a generation, for example every night", "$0 backup --to /mnt/usb/store --backup-key backup.key"],
       ["Back up to a bucket, and keep 90 days", "$0 backup --to s3://backups/store --backup-key backup.key --keep 90d"],
+      ["Also keep one generation a month for a year", "$0 backup --to /mnt/usb/store --backup-key backup.key --keep-monthly 12"],
+      ["Leave a bucket out from now on", "$0 backup --to /mnt/usb/store --backup-key backup.key --exclude cache"],
       ["Show the generations", "$0 backup --list /mnt/usb/store --backup-key backup.key"],
       ["Read and check a part of the content", "$0 backup --verify /mnt/usb/store --backup-key backup.key --sample 5%"],
       ["Save only the cluster map", "$0 backup /backups/super.qdfs"],
@@ -72,6 +84,13 @@ export class BackupCommand extends ClientCommand {
   readonly keep = Option.String("--keep", {
     description: `DURATION delete generations after this long (default: the remembered period, at first ${BACKUP_KEEP_DEFAULT})`,
   });
+  readonly keepMonthly = Option.String("--keep-monthly", {
+    description: "N also keep the last generation of each of the last N months (default: the remembered number, at first 0)",
+  });
+  readonly exclude = Option.Array("--exclude", [], {
+    description: "BUCKET from now on, leave out the files of this bucket (repeatable)",
+  });
+  readonly unexclude = Option.Array("--unexclude", [], { description: "BUCKET undo --exclude for this bucket (repeatable)" });
   readonly adopt = Option.Boolean("--adopt", false, {
     description: "continue a backup that another cluster began, if this cluster replaces that one",
   });
@@ -120,7 +139,9 @@ export class BackupCommand extends ClientCommand {
     const { init, plain, keep, adopt, accept, sample, profile } = this;
     const hasKeyFlag = this.backupKey !== undefined && this.backupKey !== process.env.QDFS_BACKUP_KEY_FILE;
     const pinFlags = { accept, release: this.release[0], exempt: this.exempt[0], unexempt: this.unexempt[0] };
-    if (this.to === undefined) refuse("--to", { init, adopt, ...pinFlags, keep: this.expire === undefined && keep });
+    if (this.to === undefined)
+      refuse("--to", { init, adopt, ...pinFlags, exclude: this.exclude[0], unexclude: this.unexclude[0] });
+    if ((this.to ?? this.expire) === undefined) refuse("--to", { keep, "keep-monthly": this.keepMonthly });
     if (this.verify === undefined) refuse("--verify", { sample });
     if (this.file !== undefined) refuse("--to", { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag });
     if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
@@ -144,8 +165,11 @@ export class BackupCommand extends ClientCommand {
       adopts: this.adopt,
       accepts: this.accept,
       releases: this.release.flatMap((typed) => typed.split(",")).map(parseReleased),
-      exempts: this.exempt.map(parseBucket),
-      unexempts: this.unexempt.map(parseBucket),
+      exempts: this.exempt.map(parseExemptBucket),
+      unexempts: this.unexempt.map(parseExemptBucket),
+      keepMonthly: parseMonthCount(this.keepMonthly),
+      excludes: parseExcludedBuckets(this.exclude),
+      unexcludes: parseExcludedBuckets(this.unexclude),
     };
     const { backUpStore } = await import("../../transfers/backup-store.ts");
     return await this.withClient((client) => backUpStore(client, output, request));
@@ -158,7 +182,8 @@ export class BackupCommand extends ClientCommand {
     const { Backup } = await import("../../../host/backup/format/backup.ts");
     const { expireGenerations, listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
     const backup = await Backup.open(await locate(), this.backupKey || undefined);
-    if (this.expire !== undefined) return await expireGenerations(output, backup, parseBackupPeriod(this.keep, output));
+    if (this.expire !== undefined)
+      return await expireGenerations(output, backup, parseBackupPeriod(this.keep, output), parseMonthCount(this.keepMonthly));
     return await (this.list === undefined ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
   }
 }
@@ -188,14 +213,6 @@ async function saveMap(client: Client, output: Output, typed: string): Promise<E
 function parseReleased(typed: string): number {
   if (/^\d{1,8}$/.test(typed)) return Number(typed);
   throw new QdfsError("BAD_USAGE", `--release takes a number that --list shows, not ${JSON.stringify(typed)}`);
-}
-
-/** Returns `/cache/` for `cache`, `/cache` or `s3://cache`. `/` stands for the files outside of all buckets. */
-function parseBucket(typed: string): string {
-  if (typed === "/") return typed;
-  const name = /^(?:s3:\/\/|\/)?([^/]{1,1024})\/?$/.exec(typed)?.[1];
-  if (name !== undefined) return `/${name}/`;
-  throw new QdfsError("BAD_USAGE", `only a whole bucket can be exempt from pins, not ${JSON.stringify(typed)}`);
 }
 
 /**

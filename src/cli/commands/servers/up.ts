@@ -120,6 +120,12 @@ export class UpCommand extends GatewayCommand {
   readonly backupKeep = Option.String("--backup-keep", {
     description: "DURATION delete generations of the backup after this long, like `qdfs backup --keep`",
   });
+  readonly backupKeepMonthly = Option.String("--backup-keep-monthly", {
+    description: "N also keep the last generation of each of the last N months, like `qdfs backup --keep-monthly`",
+  });
+  readonly backupExclude = Option.Array("--backup-exclude", {
+    description: "BUCKET[,…] leave the files of these buckets out of the backup, until `qdfs backup --unexclude` (repeatable)",
+  });
   readonly backupKey = Option.String("--backup-key", { description: "FILE the encryption key of the backup" });
 
   readonly mirror = Option.String("--mirror", {

@@ -32,6 +32,8 @@ export interface BackupStatus {
   readonly hasScheduleEnded?: boolean;
   /** The cron expression of a job that makes these backups, such as the chart's CronJob. */
   readonly cron?: string | undefined;
+  /** The buckets whose files the newest generation leaves out, as in `/cache/`. */
+  readonly excluded?: readonly string[] | undefined;
   /** Why old generations do not expire. */
   readonly heldBack?: string | undefined;
   /** Why the latest run has failed. */
@@ -50,4 +52,9 @@ export function targetWords({ target, targetFlags = [] }: BackupStatus): readonl
 /** The target that has the newest complete backup. */
 export function newestBackup(backups: readonly BackupStatus[]): BackupStatus | undefined {
   return backups.filter(({ successAtMs }) => successAtMs !== null).toSorted((a, b) => a.ageMs - b.ageMs)[0];
+}
+
+/** The predicate of a sentence about a backup or a generation. */
+export function formatExcluded(buckets: readonly string[]): string {
+  return `leaves out the files of ${buckets.map((bucket) => JSON.stringify(bucket)).join(", ")}`;
 }

@@ -14,6 +14,7 @@ import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { type ByteRange, FILE_BYTES_MAX, type Target } from "../target/target.ts";
 import {
+  EXPIRY_GUARD,
   FORMAT,
   GENERATION_NAME,
   GENERATIONS,
@@ -103,7 +104,7 @@ export class Backup {
   /** Oldest first. */
   async generationNames(): Promise<readonly string[]> {
     const names = await Array.fromAsync(this.target.list(GENERATIONS), ({ name }) => name.slice(GENERATIONS.length));
-    return [...new Set(names)].filter((name) => GENERATION_NAME.test(name)).sort();
+    return [...new Set(names)].filter((name) => GENERATION_NAME.test(name) && name !== EXPIRY_GUARD).sort();
   }
 
   async readGeneration(name: string): Promise<Generation> {

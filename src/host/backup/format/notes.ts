@@ -1,5 +1,5 @@
 /**
- * Facts about a generation that a restore does not need. They are stored inside `settings.users`, because that is the only part
+ * Facts about a generation that a restore may ignore. They are stored inside `settings.users`, because that is the only part
  * of a generation in which 0.5.0 accepts an unknown field.
  */
 import * as v from "valibot";
@@ -12,6 +12,8 @@ export type InexactDirectory = v.InferOutput<typeof InexactDirectory>;
 const Notes = v.object({
   /** The top-level directories that were not saved as they were at one moment. Absent if the run saved no particular moment. */
   inexact: v.optional(v.array(InexactDirectory)),
+  /** The buckets whose files were left out, as in `/cache/`. */
+  excluded: v.optional(v.array(v.string())),
 });
 type Notes = v.InferOutput<typeof Notes>;
 
@@ -19,6 +21,10 @@ const WithNotes = v.object({ users: v.object({ backupNotes: Notes }) });
 
 export function notesOf({ settings }: Generation): Notes {
   return v.is(WithNotes, settings) ? settings.users.backupNotes : {};
+}
+
+export function excludedFrom(generation: Generation): string[] {
+  return notesOf(generation).excluded ?? [];
 }
 
 /** Returns the settings with the notes added. */

@@ -84,7 +84,7 @@ class Backup:
     def generations(self):
         folder = os.path.join(self.directory, "generations")
         names = os.listdir(folder) if os.path.exists(folder) else []
-        return sorted(name for name in names if re.fullmatch(r"\d{8}-[0-9a-f]{16}", name))
+        return sorted(name for name in names if re.fullmatch(r"(?!0{8})\d{8}-[0-9a-f]{16}", name))
 
     def document(self, name, sha256=None):
         stored = self.read(name)
@@ -229,6 +229,8 @@ def main():
     name = options.generation or names[-1]
     with attempt(f"cannot read the generation {name!r} (the newest for --generation are {', '.join(names[-3:])})", sys.exit):
         generation = json.loads(backup.document("generations/" + name))
+        for bucket in ((generation.get("settings") or {}).get("users") or {}).get("backupNotes", {}).get("excluded", []):
+            print(f"this generation leaves out the files of {bucket!r}", file=sys.stderr)
         for problem in generation["problems"]:
             fail(f"{problem['path']!r} is missing or outdated, because it could not be saved: {problem['why']!r}")
         if generation["problemCount"]:

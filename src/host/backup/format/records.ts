@@ -10,6 +10,8 @@ export const HEADER_COPY_FILE = "qdfs-backup-copy.json";
 export const SCRIPT_FILE = "read.py";
 export const LOCKS = "locks/";
 export const DAMAGED = "damaged/";
+/** This file in `generations` is no generation. See expiry-guard.ts. */
+export const EXPIRY_GUARD = "00000000-0000000000000000";
 
 export const PIECE_BYTES_MAX = 4 * 2 ** 20;
 export const PACK_BYTES_MAX = 32 * 2 ** 20;

@@ -2,10 +2,13 @@
  * The file in which a backup remembers what to keep. It is not a part of the generations, because 0.5.0 refuses unknown fields
  * there, but ignores unknown files.
  */
+
 import * as v from "valibot";
 import { codeOf } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Backup } from "./backup.ts";
+import { hasExpiryGuard } from "./expiry-guard.ts";
+import { excludedFrom } from "./notes.ts";
 import type { Generation } from "./records.ts";
 
 const RETENTION_FILE = "retention";
@@ -24,6 +27,10 @@ export type Replacement = v.InferOutput<typeof Replacement>;
 const Retention = v.looseObject({
   /** Absent if no period is known yet. A period that was "lost" is never replaced by the default. */
   keepMs: v.optional(v.union([v.pipe(v.number(), v.minValue(0)), v.literal("lost")])),
+  /** The number of months whose last generation is kept. If it was "lost", that of every month is. */
+  keepMonthly: v.optional(v.union([v.pipe(v.number(), v.minValue(0)), v.literal("lost")])),
+  /** The buckets whose files are left out, as in `/cache/`. */
+  excluded: v.optional(v.array(v.string())),
   /** The buckets whose losses pin nothing, as in `/cache/`. */
   exempt: v.array(v.string()),
   /** The latest replacement of each bucket whose files were replaced recently. */
@@ -35,6 +42,12 @@ export type Retention = v.InferOutput<typeof Retention>;
 
 /** `newest` tells a file that was never written from one that is lost. @throws QdfsError of the target */
 export async function readRetention(backup: Backup, newest: Generation | undefined): Promise<Retention> {
+  const retention = await readFile(backup, newest);
+  const isMonthlyLost = retention.keepMonthly === undefined && (await hasExpiryGuard(backup));
+  return isMonthlyLost ? { ...retention, keepMonthly: "lost" } : retention;
+}
+
+async function readFile(backup: Backup, newest: Generation | undefined): Promise<Retention> {
   try {
     const stored = parseJson((await backup.readText(RETENTION_FILE)).toString());
     if (v.is(Retention, stored)) return stored;
@@ -43,7 +56,7 @@ export async function readRetention(backup: Backup, newest: Generation | undefin
   }
   const isExpected = newest !== undefined && newest.writtenBy !== RELEASE_WITHOUT_FILE;
   const isLost = isExpected || (await backup.target.get(RETENTION_FILE)) !== undefined;
-  return { ...(isLost && { keepMs: "lost" }), exempt: [], replacements: [] };
+  return { ...(isLost && { keepMs: "lost" }), exempt: [], replacements: [], excluded: newest && excludedFrom(newest) };
 }
 
 /** The caller must hold the backup's lock. */

@@ -26,6 +26,7 @@ import { restoreProvisionRecord } from "../settings/saved-record.ts";
 import { parseSavedSettings, type SavedSettings } from "../settings/saved-settings.ts";
 import { mergeStartRecord } from "../settings/saved-starts.ts";
 import { savedSecrets, UserHistory, withRestoredUsers } from "../settings/user-history.ts";
+import { excludedAt, exclusionWarnings, requireIncluded } from "./excluded.ts";
 import {
   bucketWarnings,
   identityWarnings,
@@ -71,6 +72,8 @@ export interface RestoreResult extends Readonly<FileCounts> {
   /** The buckets whose lifecycle rules or notifications wait for `--activate`. */
   readonly pausedBuckets: readonly string[];
   readonly access: AccessReport;
+  /** The selected buckets whose files the generation leaves out. */
+  readonly excluded: readonly string[];
 }
 
 /**
@@ -120,9 +123,11 @@ export async function restoreStore(
   await files.requireNothingExpires();
   const filled = (await findFilledBuckets(source, placement)).filter((name) => !refused.has(name));
   const access = await comparePlannedAccess(stores, plans, filled, withUsers ? identities : undefined);
+  const excluded = excludedAt(source.generation, placement.from);
 
   for (const text of [
     ...losses,
+    ...exclusionWarnings(excluded),
     ...bucketWarnings(plans, placement),
     ...webhookWarnings(stores, plans),
     ...provisionWarnings(stores, usersAfter, plans),
@@ -146,6 +151,7 @@ export async function restoreStore(
     keys: withUsers ? identities.keys.length + identities.added.serviceAccounts : 0,
     pausedBuckets: plans.filter(({ settings }) => hasPausedRules(settings)).map(({ name }) => name),
     access,
+    excluded,
   };
 }
 
@@ -158,6 +164,7 @@ async function checkedPlacement(
 ): Promise<Placement> {
   const { path = ROOT } = options;
   const placement = await placementOf(source, path, options.into);
+  requireIncluded(source.generation, placement.from, options.settings === true);
   const isBucket = saved.buckets.some(({ name }) => placement.from === `/${name}/`);
   if (path !== ROOT && !isBucket && (await hasLines(source, placement.from)) === "no")
     throw new QdfsError("NOT_FOUND", `this generation of the backup has no ${JSON.stringify(path)}`, {

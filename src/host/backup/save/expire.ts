@@ -21,14 +21,24 @@ export interface ExpiryResult {
 
 /**
  * Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left.
- * `keepMs` overrides the remembered period for this call only.
+ * `keepMs` and `keepMonthly` override the remembered values for this call only.
  */
-export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number | undefined): Promise<ExpiryResult> {
+export async function expireOnly(
+  backup: Backup,
+  lock: BackupLock,
+  keepMs: number | undefined,
+  keepMonthly?: number,
+): Promise<ExpiryResult> {
   return await lock.holding(async () => {
     const newest = (await backup.generationNames()).at(-1);
     if (newest === undefined) throw new QdfsError("NOT_FOUND", `the backup in ${backup.target.address} has no generation`);
     const generation = await backup.readGeneration(newest);
-    const rule = { keepMs: keepMs ?? (await readRetention(backup, generation)).keepMs, ignoresFileTimes: keepMs !== undefined };
+    const remembered = await readRetention(backup, generation);
+    const rule = {
+      keepMs: keepMs ?? remembered.keepMs,
+      keepMonthly: keepMonthly ?? remembered.keepMonthly,
+      ignoresFileTimes: keepMs !== undefined,
+    };
     return await expire(backup, lock, generation, rule);
   });
 }

@@ -2,7 +2,8 @@
 import { assert } from "../../../core/base/errors.ts";
 import { DAMAGED, GENERATION_NAME, GENERATIONS, type Generation, LIST_NAME, LISTS, PACK_ID, PACKS } from "../format/records.ts";
 import { TEMPORARY_SUFFIX } from "../target/target.ts";
-import { type ExpiryRule, judgeAge, whyHeldBack } from "./period.ts";
+import { MonthlyGenerations } from "./monthly.ts";
+import { agesAgree, type ExpiryRule, judgeAge, whyHeldBack } from "./period.ts";
 
 /** This many complete generations stay, whatever the clock says. */
 export const GENERATIONS_MIN = 7;
@@ -25,6 +26,7 @@ export class ExpiryPlanner {
   readonly #newest: Generation;
   readonly #rule: ExpiryRule;
   readonly #fileTimes: ReadonlyMap<string, number>;
+  readonly #monthly: MonthlyGenerations;
   readonly #kept = new Set<string>();
   readonly #usedPacks = new Set<string>();
   readonly #expired: string[] = [];
@@ -37,15 +39,19 @@ export class ExpiryPlanner {
   constructor(newest: Generation, rule: ExpiryRule, fileTimes: ReadonlyMap<string, number>) {
     this.#newest = newest;
     this.#rule = rule;
+    this.#monthly = new MonthlyGenerations(rule.keepMonthly);
     this.#fileTimes = fileTimes;
   }
 
-  addGeneration(name: string, { finishedAtMs, problemCount, packs }: Generation): void {
+  addGeneration(name: string, { startedAtMs, finishedAtMs, problemCount, packs }: Generation): void {
     const newest = this.#newest;
     const isPinned = newest.pins.some(({ generation }) => generation === name);
-    if (this.#completeCount >= GENERATIONS_MIN && !isPinned) {
+    const role = this.#monthly.add({ startedAtMs, problemCount });
+    if (this.#completeCount >= GENERATIONS_MIN && !isPinned && role !== "monthly") {
       const fileAgeMs = this.#fileTimeOf(newest.name) - this.#fileTimeOf(name);
-      const age = judgeAge(this.#rule, newest.finishedAtMs - finishedAtMs, fileAgeMs);
+      const recordedAgeMs = newest.finishedAtMs - finishedAtMs;
+      const mayBeMonthly = role === "former" && !agesAgree(recordedAgeMs, fileAgeMs) && this.#isMonthlyByFileTime(name);
+      const age = mayBeMonthly ? "disputed" : judgeAge(this.#rule, recordedAgeMs, fileAgeMs);
       if (age === "old") {
         this.#expired.push(name);
         return;
@@ -73,6 +79,10 @@ export class ExpiryPlanner {
     for (const id of this.#usedPacks) needed.add(PACKS + id);
     assert(!unused.some((name) => needed.has(name)), "no remaining generation and none of its packs counts as unused");
     return { expired, unused, unusedBytes: this.#unusedBytes, heldBack: whyHeldBack(this.#rule, this.#disputedCount) };
+  }
+
+  #isMonthlyByFileTime(name: string): boolean {
+    return !this.#rule.ignoresFileTimes && !this.#monthly.hasPassed(this.#fileTimeOf(name), this.#fileTimeOf(this.#newest.name));
   }
 
   #fileTimeOf(generation: string): number {

@@ -32,6 +32,7 @@ export function impliedPeriod({ remembered, defaultKeepMs, adopts, records, targ
 
 export interface ExpiryRule {
   readonly keepMs: Retention["keepMs"];
+  readonly keepMonthly?: Retention["keepMonthly"];
   /** Only the recorded times count. This is for an operator who names the period to `--expire`. */
   readonly ignoresFileTimes?: boolean;
 }
@@ -42,15 +43,21 @@ export function judgeAge(rule: ExpiryRule, recordedAgeMs: number, fileAgeMs: num
   if (typeof keepMs !== "number") return "young";
   const isOld = recordedAgeMs >= keepMs;
   if (ignoresFileTimes || isOld === fileAgeMs >= keepMs) return isOld ? "old" : "young";
-  return Math.abs(recordedAgeMs - fileAgeMs) <= AGE_TOLERANCE_MS ? "young" : "disputed";
+  return agesAgree(recordedAgeMs, fileAgeMs) ? "young" : "disputed";
+}
+
+export function agesAgree(recordedAgeMs: number, fileAgeMs: number): boolean {
+  return Math.abs(recordedAgeMs - fileAgeMs) <= AGE_TOLERANCE_MS;
 }
 
 /** Why generations stay that might have to expire, or null if none does. */
-export function whyHeldBack({ keepMs }: ExpiryRule, disputedCount: number): string | null {
+export function whyHeldBack({ keepMs, keepMonthly }: ExpiryRule, disputedCount: number): string | null {
   if (keepMs === undefined)
     return "no generation has expired, because the backup has no period yet. Give the next backup --keep, or it takes the period of the schedule or the default";
   if (keepMs === "lost")
     return "no generation has expired, because the backup's file `retention` was lost or damaged. Back up once with --keep, and repeat any --exempt";
+  if (keepMonthly === "lost")
+    return "no monthly generation has expired, because their number was lost with the backup's file `retention`. Back up once with --keep-monthly";
   if (disputedCount === 0) return null;
   return `the expiry of ${formatMany(disputedCount, "generation")} after ${formatDuration(keepMs)} is held back, because the recorded times and the target's file times disagree. A clock has jumped, or the backup was copied`;
 }

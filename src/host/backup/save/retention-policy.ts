@@ -1,12 +1,15 @@
-/** Decides what one run must keep: the period and the pins. It also updates what the backup remembers for the next run. */
+/** Decides what one run must keep: the buckets, the periods and the pins. It also updates what the backup remembers. */
+
 import type { Client } from "../../../client/client.ts";
 import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { nameOfRun, readTargets } from "../../../frontends/buckets/backup-runs.ts";
 import type { Backup } from "../format/backup.ts";
+import { deleteExpiryGuard, writeExpiryGuard } from "../format/expiry-guard.ts";
 import { type Generation, numberOf, type Pin } from "../format/records.ts";
 import { type Replacement, type Retention, readRetention, writeRetention } from "../format/retention.ts";
+import { changeExclusions, type ExclusionRequest } from "./exclusions.ts";
 import type { BackupLock } from "./lock.ts";
 import { describeLosses, type Losses } from "./losses.ts";
 import { impliedPeriod } from "./period.ts";
@@ -18,13 +21,17 @@ import { NOT_RESTORED, type Unrestored } from "./unrestored.ts";
 export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
 const GONE_BACK = "the whole store has gone back to an earlier state, as after a start from a copy or a snapshot";
 const NOT_COMPARED = "the next one has a damaged list, so a loss of files could not be ruled out";
+const FIRST_MONTHLY =
+  "this backup now keeps monthly generations, so releases before 0.9.0 refuse to expire it, and report a damaged generation 0. They can still restore it. --keep-monthly 0 undoes this";
 
-export interface RetentionRequest {
+export interface RetentionRequest extends ExclusionRequest {
   /** The target as it was typed, which is how a schedule names it. */
   readonly typed?: string;
   /** The period that a flag has named. It replaces the remembered one. */
   readonly keepMs: number | undefined;
   readonly defaultKeepMs: number;
+  /** The number of months that a flag has named. It replaces the remembered one. */
+  readonly keepMonthly?: number | undefined;
   /** Continue the backup of another cluster. */
   readonly adopts: boolean;
   /** The losses until now were intended, so they pin no generation. */
@@ -46,6 +53,7 @@ interface Options extends RetentionRequest {
 
 export class RetentionPolicy {
   readonly retention: Retention;
+  readonly excluded: ReadonlySet<string>;
   readonly #options: Options;
   readonly #previous: Generation | undefined;
   readonly #counter: RunCounter;
@@ -53,12 +61,13 @@ export class RetentionPolicy {
 
   private constructor(options: Options, previous: Generation | undefined, retention: Retention) {
     this.retention = retention;
+    this.excluded = new Set(retention.excluded);
     this.#options = options;
     this.#previous = previous;
     this.#counter = new RunCounter(options.client, options.backup.id, retention.counter);
   }
 
-  /** Stores the period and the exemptions at once, so that they outlast an interruption. The caller must hold the lock. */
+  /** Stores what the flags have changed at once, so that it outlasts an interruption. The caller must hold the lock. */
   static async begin(options: Options, previous: Generation | undefined): Promise<RetentionPolicy> {
     const { client, runtime, backup, typed = backup.target.address, exempts = [], unexempts = [], releases = [], warn } = options;
     const stored = await readRetention(backup, previous);
@@ -85,8 +94,16 @@ export class RetentionPolicy {
     for (const bucket of unexempts) if (!stored.exempt.includes(bucket)) warn(`${JSON.stringify(bucket)} was not exempt`);
     for (const number of releases)
       if (!previous?.pins.some(({ generation }) => numberOf(generation) === number)) warn(`generation ${number} was not pinned`);
-    const retention = { ...stored, keepMs, exempt };
+    const excluded = await changeExclusions(client, stored.excluded ?? [], options, warn);
+    const keepMonthly = options.keepMonthly ?? stored.keepMonthly;
+    if (typeof keepMonthly === "number" && typeof stored.keepMonthly === "number" && keepMonthly < stored.keepMonthly)
+      warn(`this run lowers the number of monthly generations from ${stored.keepMonthly} to ${keepMonthly}`);
+    if (keepMonthly && !stored.keepMonthly) warn(FIRST_MONTHLY);
+    const retention = { ...stored, keepMs, keepMonthly, exempt, excluded };
+    // In this order, an interruption never leaves monthly generations without their guard.
+    if (keepMonthly) await writeExpiryGuard(backup);
     await writeRetention(backup, retention);
+    if (keepMonthly === 0) await deleteExpiryGuard(backup);
     return new RetentionPolicy(options, previous, retention);
   }
 
@@ -113,6 +130,7 @@ export class RetentionPolicy {
 
     const watched = losses
       .large()
+      .filter(({ bucket }) => !this.excluded.has(bucket))
       .filter(({ bucket }) => !this.retention.exempt.includes(bucket) && !unrestored?.buckets.has(bucket));
     const now = { after: numberOf(previous.name), atMs: runtime.clock.wallMs() };
     const { unusual, replacements } = judgeLosses(watched, this.retention.replacements, pins, now);

@@ -10,6 +10,7 @@ import { VERSION } from "../../../core/base/version.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import type { NameEntry } from "../../../core/wire/messages.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
 import type { Progress } from "../../sync/progress.ts";
@@ -20,6 +21,7 @@ import { recordAdoption, requireRestoresFinished } from "../restore/take-over.ts
 import { readStoreSettings } from "../settings/read-settings.ts";
 import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
+import { isExcluded, readIncludedBytes } from "./exclusions.ts";
 import { type ExpiryResult, expire } from "./expire.ts";
 import { describeInexact, inexactFindings } from "./inexact.ts";
 import { requirePlainAllowed } from "./init.ts";
@@ -92,7 +94,10 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
     let expired = NOTHING_EXPIRED;
     try {
       if (written.generation.problemCount === 0)
-        expired = await expire(backup, lock, written.generation, { keepMs: policy.retention.keepMs });
+        expired = await expire(backup, lock, written.generation, {
+          keepMs: policy.retention.keepMs,
+          keepMonthly: policy.retention.keepMonthly,
+        });
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
@@ -132,7 +137,7 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
  */
 async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Written> {
   const { client, runtime, warn } = options;
-  const snapshot = await Snapshot.take(client, runtime, reportingPages(options, listNames(client, runtime)));
+  const snapshot = await Snapshot.take(client, runtime, includedPages(options, listNames(client, runtime)));
   let { settings } = await readStoreSettings(client, runtime);
   let addedBytes = 0;
   for (let pass = 1; ; pass++) {
@@ -152,15 +157,22 @@ async function writeUntilSettled(options: Run, number: number, previous: Generat
     for (const { name } of changed)
       warn(`the settings of the bucket ${JSON.stringify(name)} changed while its files were read; the latest are saved`);
     const inexact = await describeInexact(client, runtime, snapshot);
-    const generation = { ...written.generation, settings: withNotes(settings, { inexact }) };
+    const generation = {
+      ...written.generation,
+      settings: withNotes(settings, { inexact, excluded: [...options.policy.excluded] }),
+    };
     return { ...written, generation, addedBytes };
   }
 }
 
-async function* reportingPages<Page>({ onProgress }: SaveOptions, pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+async function* includedPages(
+  { policy, lock, onProgress }: Run,
+  pages: AsyncIterable<readonly NameEntry[]>,
+): AsyncGenerator<readonly NameEntry[]> {
   for await (const page of pages) {
     onProgress?.();
-    yield page;
+    // The merge must see this run's lock in any bucket, because it shows that the target is inside the store.
+    yield page.filter(({ name }) => !isExcluded(policy.excluded, name) || name.endsWith(lock.name));
   }
 }
 
@@ -181,10 +193,12 @@ async function writeFiles(
     if (++problemCount <= PROBLEMS_RECORDED) problems.push(problem);
     options.onProblem(problem);
   };
-  await forEachConcurrently(settings.buckets, 4, (bucket) => reportLeftOut({ ...options, onProblem }, bucket.name));
-  const usage = await client.usage("/");
-  requireSavableSize(usage.sizeBytes);
-  progress.expect(usage.sizeBytes);
+  const { excluded } = options.policy;
+  const included = settings.buckets.filter((bucket) => !excluded.has(`/${bucket.name}/`));
+  await forEachConcurrently(included, 4, (bucket) => reportLeftOut({ ...options, onProblem }, bucket.name));
+  const includedBytes = await readIncludedBytes(client, excluded);
+  requireSavableSize(includedBytes);
+  progress.expect(includedBytes);
 
   const stored = await readStoredPacks(backup.target, previous);
   if (stored.brokenCount > 0)
@@ -203,7 +217,7 @@ async function writeFiles(
   const status = await client.status({ eventual: true }).catch(ignoreFailure);
   const hasDamage = status?.raised.some(({ alarm }) => DAMAGE_ALARMS.includes(alarm.kind)) ?? false;
   const merge = new Merge({ client, lock, hasDamage, stored, packs, lists, progress, onRead, onProblem, ...earlier });
-  await merge.run(listStore(client, runtime, settings.buckets, snapshot));
+  await merge.run(listStore(client, includedPages(options, listNames(client, runtime, true)), settings.buckets, snapshot));
   if (previous !== undefined && earlier.previous.hasGap) await backup.target.put(DAMAGED + previous.name, new Uint8Array());
   if (epochOf(await client.refreshMap()) !== epoch)
     throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");

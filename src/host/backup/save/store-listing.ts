@@ -37,10 +37,10 @@ export async function* listNames(client: Client, runtime: Runtime, stamps = fals
   }
 }
 
-/** Like `listNames`, but yields only the files that may have a line in this snapshot. */
+/** Yields the files that may have a line in this snapshot. `pages` come from `listNames`, with stamps. */
 export async function* listStore(
   client: Client,
-  runtime: Runtime,
+  pages: AsyncIterable<readonly NameEntry[]>,
   buckets: readonly SavedBucket[],
   snapshot: Snapshot,
 ): AsyncGenerator<readonly ListedFile[]> {
@@ -60,5 +60,5 @@ export async function* listStore(
     const stamp = entry.stamp && !isLater ? `${hash} ${entry.stamp} ${entry.writtenAtMs} ${entry.checksum}` : "";
     return { entry, periods, stamp, rewind };
   };
-  for await (const entries of listNames(client, runtime, true)) yield entries.map(listed).filter((file) => file !== undefined);
+  for await (const entries of pages) yield entries.map(listed).filter((file) => file !== undefined);
 }

@@ -63,7 +63,7 @@ export async function startStore({ isSecure, isEncrypted, webhooks, providers }:
       return answer.status;
     },
 
-    async save(request: { adopts?: boolean; accepts?: boolean } = {}): Promise<Source> {
+    async save(request: { adopts?: boolean; accepts?: boolean; excludes?: readonly string[] } = {}): Promise<Source> {
       const target = new DirectoryTarget(join(s3.root, "backup"));
       if (backup === undefined) {
         const keyFile = join(s3.root, "backup.key");
