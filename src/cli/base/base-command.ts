@@ -36,6 +36,9 @@ const TIMEOUT_GRACE_MS = 500;
 /** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
 
+/** These commands report an outage, so --wait does not make them wait for DataNodes. */
+const OUTAGE_COMMANDS: readonly string[] = ["doctor", "status", "nodes", "top", "console", "explain"];
+
 /** Overrides for a command that needs a client with unusual options. */
 export type ClientOptions = NonNullable<Parameters<typeof connect>[0]>;
 
@@ -46,7 +49,7 @@ async function isServing(files: FileAccess): Promise<boolean> {
     return true;
   } catch (error) {
     if (!isOperatingFailure(error)) throw error;
-    return codeOf(error) !== "CLUSTER_WAITING" && codeOf(error) !== "CLUSTER_UNREACHABLE";
+    return !["CLUSTER_WAITING", "CLUSTER_UNREACHABLE", "QUORUM_UNAVAILABLE"].includes(codeOf(error) ?? "");
   }
 }
 
@@ -403,12 +406,16 @@ export abstract class ClientCommand extends QdfsCommand {
     return other === undefined ? legendOf?.(message) : undefined;
   }
 
-  /** Connects, and with --wait tries again until the cluster serves. */
+  /** Connects, and with --wait tries again until the cluster serves. The rest of the wait is for restarting DataNodes. */
   protected async connectServing(cluster: string | undefined, own?: ClientOptions): Promise<Client> {
-    return await this.#untilServing(
+    const deadlineMs = performance.now() + Math.min(this.#waitMs(), TIMEOUT_MS_MAX);
+    const client = await this.#untilServing(
       () => this.connectClient(cluster, own),
-      (client) => client.map.partitions.length > 0,
+      ({ map }) => map.partitions.length > 0,
     );
+    const needsNodes = this.wait !== undefined && !this.changesCluster && !OUTAGE_COMMANDS.includes(this.path?.[0] ?? "");
+    if (needsNodes) client.waitForNodes(Math.ceil(deadlineMs - performance.now()));
+    return client;
   }
 
   async #untilServing<Files extends FileAccess>(

@@ -34,7 +34,7 @@ export class DoctorCommand extends ClientCommand {
       under-replicated files, what would be lost or unavailable if one more DataNode or machine failed, clock skew, disk usage,
       and the age of the newest successful backup to each target. An administrator of a secure cluster also sees which tokens
       expire soon, and which are unused. The command queries every server directly, so it works while all SuperNodes are down.
-      It changes nothing.
+      It changes nothing. With -v, it also counts the affected partitions.
 
       "critical" means that files cannot be read or written, or that the last copy of a file is at risk. "warning" means that
       something needs attention. A "note" is only informational.
@@ -72,7 +72,8 @@ export class DoctorCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const examined = await client.examine(filesMax);
       const diskProblems = await askForDiskProblems(examined.map);
-      const observations = { ...examined, diskProblems, ...(await examineBuckets(client, examined)) };
+      const isBrief = !this.verbose && !this.json;
+      const observations = { ...examined, isBrief, diskProblems, ...(await examineBuckets(client, examined)) };
       // The usual advice would give up the servers that only wait at their new addresses.
       const findings = [...moved, ...diagnose(observations).map((one) => (moved.length > 0 ? { ...one, fix: [] } : one))];
       const healthy = isHealthy(findings);
@@ -161,6 +162,7 @@ function formatDiagnosis(
     "",
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
+    ...(observations.isBrief ? [] : ["The impact is counted in partitions."]),
     ...(backup === undefined ? [] : ["", ...formatBackups(observations)]),
     // A store with a full backup needs none of the SuperNode's state.
     ...(backup === undefined || (backup.ageMs === null && observations.backups?.length)
