@@ -26,6 +26,7 @@ import {
   type MachineList,
   parseMachineList,
 } from "../../host/supervisor/machines/machine-list.ts";
+import { reserveRange } from "../../host/supervisor/port-ranges.ts";
 import { WaitingLog } from "../../host/supervisor/waiting-log.ts";
 import { setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
@@ -158,6 +159,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   // The record of a move makes MinIO's drives usable. Disks that are mounted late may have such a record, too.
   const begun = await openTakeover(await disks.inspect(), list, minioFlags, output);
   requireSomethingToPrepare(flags, begun);
+  await reserveRange(port);
   await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
   refuseStrayWords(command.volumes, disks.directories); // The store may be on a disk that was mounted late.
   command.checkHttps(haveServedHttps(disks.directories));

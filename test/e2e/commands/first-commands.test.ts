@@ -217,9 +217,9 @@ test.if(canRun && LONG)("commands name the store that they reach, and only statu
     usual=$!
     echo a | qdfs put - /a --wait 2m 2>said
     exits 1 grep -e --supernode said
-    start qdfs server qdfs-data/other --gateways 1 --no-console
-    await "Give commands"
-    qdfs ls / --supernode 127.0.0.1:7250 --wait 2m 2>said
+    # Two DataNodes with a single copy give doctor a command to suggest.
+    start qdfs up --port 7250 --nodes 2 --quorum n=1 --no-s3 --no-console --data qdfs-data/other
+    echo b | qdfs put - /a --supernode 127.0.0.1:7250 --wait 2m 2>said
     exits 1 grep "Another store" said
     test "$(qdfs cat /a 2>said)" = a
     grep "uses the store at 127.0.0.1:7000.*--supernode 127.0.0.1:7250" said
@@ -227,7 +227,8 @@ test.if(canRun && LONG)("commands name the store that they reach, and only statu
     kill $usual; wait $usual || true
     qdfs status 2>said
     grep "shows the store at 127.0.0.1:7250" said
-    qdfs doctor | grep "qdfs --supernode 127.0.0.1:7250"
+    qdfs doctor | tee said
+    grep "qdfs --supernode 127.0.0.1:7250" said
     if qdfs put said 2>failed; then exit 1; fi
     grep -e "--supernode 127.0.0.1:7250" failed`);
 });

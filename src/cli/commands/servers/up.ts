@@ -3,6 +3,7 @@ import { Exit } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
 import { DirectoryReport } from "../../../host/supervisor/directory-report.ts";
+import { reserveRange } from "../../../host/supervisor/port-ranges.ts";
 import { DATA_DEFAULT } from "../../../host/supervisor/up-directory.ts";
 import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
@@ -161,6 +162,7 @@ export class UpCommand extends GatewayCommand {
   /** `notices` are shown once the flags have proved valid. */
   protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
     const options = await upOptionsOf(flags, childArguments, output);
+    await reserveRange(Number(flags.port));
     const noteHealth = (address: string, route: string): void => this.noteHealth(output, address, route);
     await runUp({ ...options, notices: [...notices, ...options.notices] }, output, noteHealth);
     return Exit.DONE;
