@@ -1,5 +1,6 @@
 /** Describes replication and erasure codes: their space overhead, their fault tolerance, and the progress of recoding. */
 import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
 import { formatComingSpace } from "../cluster/capacity/coming-space.ts";
@@ -32,9 +33,18 @@ function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageSchem
   return survivesDomains === 0 ? `${disks}, but of no whole ${domain}` : `${disks} or ${formatMany(survivesDomains, domain)}`;
 }
 
-export function formatDropTime({ dropCopiesAfterMs }: StorageScheme): string {
+/** Describes the waiting period. A short one is often meant to be temporary, so it comes with its risk and the way back. */
+export function formatDropTime(scheme: StorageScheme): readonly string[] {
+  const { dropCopiesAfterMs } = scheme;
   const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
-  return `copies are dropped ${time} their shards are complete`;
+  const period = `copies are dropped ${time} their shards are complete`;
+  if (dropCopiesAfterMs >= DROP_COPIES_AFTER_MS) return [period];
+  const within = dropCopiesAfterMs === 0 ? "at the same moment" : `within ${formatDuration(dropCopiesAfterMs)}`;
+  return [
+    period,
+    `less than an hour weakens snapshots: a snapshot can lose files unless it saves all disks ${within}`,
+    `to protect snapshots again, run: ${shellCommand`qdfs storage set ${formatCode(scheme)} --drop-copies-after 1h`}`,
+  ];
 }
 
 /** Says how much space the copies that wait for their time will free. Empty if there are none. */
@@ -61,16 +71,10 @@ export function formatStoragePlan(
   ];
   const lines = isSame ? [formatScheme(after)] : change;
   if (after.k === 0) return lines;
-  const { dropCopiesAfterMs } = after;
-  const weaker =
-    dropCopiesAfterMs === 0
-      ? "a snapshot can lose files unless it saves all disks at the same moment"
-      : `a snapshot can lose files unless it saves all disks within ${formatDuration(dropCopiesAfterMs)}`;
   return [
     ...lines,
     `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
-    formatDropTime(after),
-    ...(dropCopiesAfterMs < DROP_COPIES_AFTER_MS ? [`less than an hour weakens snapshots: ${weaker}`] : []),
+    ...formatDropTime(after),
     ...(after.directShards
       ? [DIRECT_SHARDS, "direct shards weaken snapshots: a snapshot can lose the files that are written while it is taken"]
       : []),

@@ -64,7 +64,7 @@ class StorageShowCommand extends ClientCommand {
     const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
     const words = [
       `${formatScheme(scheme)}${sharesDisks && scheme.survivesDisks > 0 ? " if each DataNode has its own disk" : ""}`,
-      ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
+      ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),
       ...formatWaitingCopies(scheme, status.storage),
