@@ -51,7 +51,7 @@ export class S3Keys {
   }
 
   /**
-   * Gateways accept the key within a second. `pair`: a key that clients already use.
+   * Gateways accept the key at once. `pair`: a key that clients already use.
    * @throws QdfsError ALREADY_EXISTS, BAD_REQUEST, ACCESS_DENIED; WRONG_STATE: the cluster is open, and the key has limits
    */
   async create(wanted: WantedKey, pair = drawKey(this.#runtime.random)): Promise<NewKey> {
