@@ -16,7 +16,7 @@ import { Daemon, freeAddress } from "../daemon.ts";
 import { Figures } from "../figures.ts";
 import { flushFileSystem, memoryMib, peakMemoryMib, processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
-import { ROOT_KEY, s3ClientOf, signedUrl } from "../s3-client.ts";
+import { PREFIX, ROOT_KEY, s3ClientOf, signedUrl } from "../s3-client.ts";
 import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
 import type { Setup } from "../store.ts";
@@ -86,7 +86,7 @@ class Site {
     const run = await this.#run(cleanup, ["--address", address], isReady);
     await requireAllObjects(address, this.#load);
     for (const [key, hash] of this.#changed) {
-      const content = await (await fetch(signedUrl(address, "GET", key))).bytes();
+      const content = await (await fetch(signedUrl(address, "GET", PREFIX + key))).bytes();
       if (Bun.SHA256.hash(content, "hex") !== hash) throw new Error(`the copy of ${key} is outdated`);
     }
     return run;
