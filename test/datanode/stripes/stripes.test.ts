@@ -27,21 +27,21 @@ afterEach(() => expect(cluster.fatal).toEqual([]));
 
 const running = () => cluster.map.nodes.flatMap(({ number }) => (cluster.isRunning(number) ? [cluster.member(number)] : []));
 const shardsAt = (number) => cluster.disk(number).files.names().filter(isShardName);
-/** The bytes in the files of all disks, for each byte of the file. */
-const space = () =>
+const fileSizes = () =>
   cluster.map.nodes
     .map(({ number }) => cluster.disk(number).files)
-    .flatMap((files) => files.names().map((name) => files.peek(name).length))
-    .reduce((sum, size) => sum + size, 0) / BYTES.length;
+    .flatMap((files) => files.names().map((name) => files.peek(name).length));
+/** The bytes in the files of all disks, for each byte of the file. */
+const space = () => fileSizes().reduce((sum, size) => sum + size, 0) / BYTES.length;
 const isWhole = () =>
   running().every(({ store }) => store.stripesAfter("", 99).every(({ stripe }) => !stripe.holders.includes(0)));
 const read = async (path = "/f") => (await cluster.until(client.read(path))).bytes;
 const set = (code, dropCopiesAfterMs = 0) =>
   cluster.until(client.setStorage(code.k === 0 ? code : { ...code, dropCopiesAfterMs, acceptRisk: true }));
 
-function eventually(wanted) {
-  cluster.runtime.advanceUntil(() => space() === wanted && isWhole(), 90_000);
-  expect([space(), isWhole()]).toEqual([wanted, true]);
+function eventually(wanted, isSettled = () => true) {
+  cluster.runtime.advanceUntil(() => space() === wanted && isWhole() && isSettled(), 90_000);
+  expect([space(), isWhole(), isSettled()]).toEqual([wanted, true, true]);
 }
 
 async function start(nodes, code, dropCopiesAfterMs = 0) {
@@ -56,10 +56,11 @@ async function start(nodes, code, dropCopiesAfterMs = 0) {
 test("old data is coded, goes to another code, and back to copies", async () => {
   await start(6, FOUR_TWO);
   await set({ k: 2, m: 2 });
-  eventually(2);
+  // A mixture of copies and old shards can take the same space for a moment.
+  eventually(2, () => fileSizes().every((size) => size === CHUNK_BYTES / 2));
   expect(await read()).toEqual(BYTES);
   await set(COPIES);
-  eventually(3);
+  eventually(3, () => fileSizes().every((size) => size === CHUNK_BYTES));
   cluster.runtime.advance(100); // rows go after their files
   expect(running().flatMap(({ store }) => store.stripesAfter("", 1))).toEqual([]);
   expect(running().map(({ node }) => node.stripes.report())).toEqual(Array(6).fill(undefined));
