@@ -1,6 +1,6 @@
 /**
  * Finds the SHA-256 from which the shards of a chunk get their names (P44). That hash is the most expensive part of encoding, so
- * only one replica computes it. The others take its result if a fingerprint proves that they have the same bytes.
+ * only two replicas compute it. The others take a result if a fingerprint proves that they have the same bytes.
  */
 import { sha256 } from "../../core/base/checksum.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
@@ -19,6 +19,8 @@ import type { Peers } from "../membership/peers.ts";
 /** The memory for the digests that a replica keeps for the others. They hash a chunk themselves if its digest is gone. */
 const KNOWN_DIGESTS_BYTES_MAX = 4 * MIB;
 const ENTRY_BYTES = 400;
+/** A rebuild refuses a chunk whose recorded hash is wrong, so one faulty computation must not reach all replicas. */
+const HASHING_REPLICAS = 2;
 
 export interface ChunkDigestsParts {
   readonly runtime: Runtime;
@@ -59,7 +61,9 @@ export class ChunkDigests {
   async #askOthers(chunk: ChunkId): Promise<KnownDigest | undefined> {
     const { holders, maps, peers } = this.#parts;
     const configuration = configurationOf(maps.map, chunkPartitionOf(maps.map, chunk));
-    for (const node of replicasOf(configuration)) {
+    const replicas = replicasOf(configuration);
+    if (replicas.slice(0, HASHING_REPLICAS).includes(maps.self)) return undefined;
+    for (const node of replicas) {
       if (node === maps.self || !holders.isUp(node)) continue;
       const answer = await peers.call(node, configuration.number, { inspect: { chunk } }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
       if (answer?.inspected?.knownDigest) return answer.inspected.knownDigest;

@@ -12,9 +12,18 @@ test("a fingerprint depends on the key, the length and every byte", () => {
   expect(new Set(fingerprints).size).toBe(2 * contents.length);
 });
 
-describe("the second replica", () => {
-  async function encodeAtSecond(cluster: Cluster, bytes = BYTES) {
-    const { put, step, digests, stripeRecords } = cluster.at(2);
+test("the second replica does not take a digest that the first has miscomputed", async () => {
+  const [cluster, digest] = [await after(1), "0".repeat(64)];
+  spyOn(cluster.at(1).digests, "known").mockReturnValue({ digest, key: "k", fingerprint: fingerprintOf(BYTES, `k${digest}`) });
+  await cluster.at(2).put(BYTES);
+  await cluster.at(2).step();
+  expect(cluster.at(2).stripeRecords.of(CHUNK).stripe.digest).toBe(STRIPE.digest);
+});
+
+describe("the third replica", () => {
+  async function encodeAtThird(cluster: Cluster, bytes = BYTES) {
+    cluster.adopt(mapOf({ sets: [[1, 2, 3]] }));
+    const { put, step, digests, stripeRecords } = cluster.at(3);
     await put(bytes);
     await step();
     return { stripe: stripeRecords.of(CHUNK).stripe, hasHashed: digests.known(CHUNK) !== undefined };
@@ -22,12 +31,12 @@ describe("the second replica", () => {
   const stripe = { ...STRIPE, holders: [4, 5, 6] };
 
   test("records the same stripe without hashing the chunk", async () => {
-    expect(await encodeAtSecond(await after(1))).toMatchObject({ stripe, hasHashed: false });
+    expect(await encodeAtThird(await after(1))).toMatchObject({ stripe, hasHashed: false });
   });
 
   test("does not take the digest of other bytes", async () => {
     const bytes = BYTES.with(199, 0);
-    expect((await encodeAtSecond(await after(1), bytes)).stripe.digest).toBe(sha256(bytes));
+    expect((await encodeAtThird(await after(1), bytes)).stripe.digest).toBe(sha256(bytes));
   });
 
   test.each<[string, (cluster: Cluster) => unknown]>([
@@ -37,7 +46,7 @@ describe("the second replica", () => {
   ])("hashes the chunk itself if the first one %s", async (_, disturb) => {
     const cluster = await after(1);
     disturb(cluster);
-    expect(await encodeAtSecond(cluster)).toMatchObject({ stripe, hasHashed: true });
+    expect(await encodeAtThird(cluster)).toMatchObject({ stripe, hasHashed: true });
   });
 });
 

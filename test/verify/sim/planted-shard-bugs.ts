@@ -86,6 +86,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/datanode/stripes/chunk-digests.ts", "test/datanode/stripes/fingerprints.test.ts", [
     ["a replica takes the digest of other bytes", "=== known.fingerprint", ""],
+    ["one miscomputed digest reaches all replicas", "HASHING_REPLICAS = 2", "HASHING_REPLICAS = 1"],
   ]),
   ...disabledGuards("src/datanode/chunks/shard-holders.ts", "test/datanode/stripes/fingerprints.test.ts", [
     ["any fingerprint confirms a writer's parity", "=== fingerprintOf(bytes, vouch.fingerprintKey)", ""],
