@@ -1,6 +1,6 @@
 /** Comments and mistyped words in the list of `qdfs server`. */
 import { afterEach, beforeEach, expect, test } from "bun:test";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { writeIdentity } from "../../src/adapters/storage/files/identity.ts";
 import { refuseStrayWords, splitVolumes, withoutComment } from "../../src/cli/machines/stray-words.ts";
@@ -67,4 +67,37 @@ test("a store does not grow onto a missing relative directory, unless it has rel
   start(vol, "lost");
   mkdirSync("start");
   start(vol, "start");
+});
+
+/** This program of systemd reads files with the same parser as `EnvironmentFile=`. */
+const GENERATOR = "/usr/lib/systemd/user-environment-generators/30-systemd-environment-d-generator";
+
+test.if(existsSync(GENERATOR))("systemd joins a comment to a quoted value", async () => {
+  await Bun.write("environment.d/minio.conf", 'MINIO_VOLUMES="/vol" # big disk\n');
+  expect(String(Bun.spawnSync([GENERATOR], { env: { XDG_CONFIG_HOME: resolve() } }).stdout)).toContain("/vol# big disk");
+});
+
+test("a comment that systemd has joined to the last path ends the list, too", () => {
+  const [vol, other] = [makeDisk("vol", 1), resolve("other")];
+  for (const comment of ["# big disk", "#big disk", "#big", "#", "# /old"]) expect(listOf(vol + comment)).toEqual([vol]);
+  expect(listOf(`${other}{1...4}# four disks`)).toEqual([`${other}{1...4}`]);
+  expect(withoutComment(splitVolumes(`${vol}# big disk`), () => {})).toEqual([vol]);
+  expect(splitVolumes(`${other}/C# code`)).toHaveLength(1);
+  for (const list of [
+    [vol, `${vol}#b`],
+    [`${vol}#2`],
+    [`${other}/C#`, `${other}/F#`],
+    ["C#", "F#"],
+    [makeDisk("vol#", 2), "big"],
+  ])
+    expect(listOf(list.join(" "))).toEqual(list);
+});
+
+test("a disk that is not mounted yet stays if an earlier release has served the comment", () => {
+  const late = resolve("late");
+  const slots = { [join(late, "dn1")]: 3 };
+  makeDisk("vol", 1, { slots });
+  expect(listOf(`vol # ${late}`)).toEqual(["vol"]);
+  makeDisk("#", 2, { slots });
+  expect(listOf(`vol # ${late} new`)).toEqual(["vol", "#", late]);
 });

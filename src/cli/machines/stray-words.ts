@@ -6,6 +6,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand, shellQuote } from "../../core/base/shell.ts";
 import { expandRanges } from "../../host/local/path-ranges.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
+import { readMachineRecord } from "../../host/supervisor/machines/machine-record.ts";
 import { clusterRootOf, isMachineDirectory } from "../../host/supervisor/up-directory.ts";
 import { hasStore } from "../serve/server-volumes.ts";
 
@@ -22,7 +23,8 @@ export function splitVolumes(text: string): Words {
  * Ends the list at the first word that begins with `#`, and returns undefined if nothing is left. Releases up to 0.8.0 made disks
  * of such words, so those that hold data of this store stay.
  */
-export function withoutComment(words: Words | undefined, notice: (text: string) => void): Words | undefined {
+export function withoutComment(typed: Words | undefined, notice: (text: string) => void): Words | undefined {
+  const words = typed && detachComment(typed, notice);
   const start = words?.findIndex((word, index) => word.startsWith("#") && !(index === 0 && hasStore(word))) ?? -1;
   if (words === undefined || start < 0) return words;
   const listed = words.slice(0, start).map(withoutQuotes).filter(Boolean);
@@ -30,6 +32,19 @@ export function withoutComment(words: Words | undefined, notice: (text: string) 
   for (const path of kept)
     notice(`${shellQuote(resolve(path))} is named in a comment, but stays a disk, because it holds data of this store`);
   return listed.length + kept.length > 0 ? [...listed, ...kept] : undefined;
+}
+
+/** systemd reads `NAME="/vol" # big disk` as `/vol# big disk`. A directory that exists, or `/disk#2`, keeps its name. */
+function detachComment(words: Words, notice: (text: string) => void): Words {
+  const index = words.findIndex((word) => word.includes("#"));
+  const [word = "", next] = [words[index], words[index + 1]];
+  const [, path, comment] = /^((?:\/|https?:)[^#]*)(?<!\s)(#(?![\d{]).*)$/.exec(word) ?? [];
+  if (path === undefined || comment === undefined || words.includes(path) || pathsOf(word).some(existsSync)) return words;
+  const isProse = comment === "#" && next !== undefined && !next.includes("/");
+  const hidesStore = !/^#\S*\//.test(comment) && pathsOf(path).some(hasStore);
+  if (!isProse && !hidesStore) return words;
+  notice(`${shellQuote(word)} does not exist, so it is read as ${shellQuote(path)} and the start of a comment`);
+  return words.toSpliced(index, 1, path, comment);
 }
 
 /** In `NAME="/a /b" # comment`, the quotes are not at the ends of the value, so they are still there. */
@@ -40,7 +55,10 @@ function withoutQuotes(word: string): string {
 
 /** A comment may also name another store, or a copy of a listed disk. Neither is a disk of this store. */
 function findOwnDisks(listed: Words, comment: Words): Words {
-  const candidates = [...new Set(comment.flatMap(pathsOf))].filter(isMachineDirectory);
+  // If the directory named `#` is a disk, this list has been served whole, and its other disks may not be mounted yet.
+  const places = recordedPlaces(comment[0] ?? "");
+  const isRecorded = (path: string): boolean => isAbsolute(path) && places.includes(join(path, "dn1"));
+  const candidates = [...new Set(comment.flatMap(pathsOf))].filter((path) => isMachineDirectory(path) || isRecorded(path));
   if (candidates.length === 0 || listed.some((word) => word.includes("://"))) return [];
   const known = listed.flatMap(pathsOf).flatMap((path) => identityOf(path) ?? []);
   // If the listed disks are new or unreadable, the directory named `#` still tells which store this list has served.
@@ -50,6 +68,14 @@ function findOwnDisks(listed: Words, comment: Words): Words {
     if (identity === undefined) return true; // the machine examines a damaged disk, and reports it
     return identity.clusterId === clusterId && known.every(({ diskId }) => diskId !== identity.diskId);
   });
+}
+
+function recordedPlaces(path: string): Words {
+  try {
+    return Object.keys(readMachineRecord(clusterRootOf(path), "recorded")?.slots ?? {});
+  } catch {
+    return []; // the machine reports an unreadable record
+  }
 }
 
 function identityOf(path: string): Identity | undefined {
