@@ -5,9 +5,16 @@ import type { Retention } from "../format/retention.ts";
 /** "former" is the last generation of a month that is no longer kept. */
 type MonthlyRole = "monthly" | "former" | "none";
 
+interface Month {
+  readonly isKept: boolean;
+  readonly hasComplete: boolean;
+  /** The time of the generation that was chosen last. */
+  readonly chosenAtMs: number;
+}
+
 export class MonthlyGenerations {
   readonly #count: number;
-  readonly #months = new Map<number, { readonly isKept: boolean; readonly hasComplete: boolean }>();
+  readonly #months = new Map<number, Month>();
   #newestMs: number | undefined;
 
   constructor(keepMonthly: Retention["keepMonthly"] = 0) {
@@ -19,10 +26,12 @@ export class MonthlyGenerations {
     this.#newestMs ??= startedAtMs;
     const month = monthOf(startedAtMs);
     const seen = this.#months.get(month);
-    if (this.#count === 0 || (seen !== undefined && (seen.hasComplete || problemCount > 0))) return "none";
+    // If a later run has an earlier time, one of the two dates is wrong, so both generations stay.
+    const isSuperseded = seen !== undefined && startedAtMs <= seen.chosenAtMs && (seen.hasComplete || problemCount > 0);
+    if (this.#count === 0 || isSuperseded) return "none";
     // A run with a wrong date adds a month, which must not displace a real one.
     const isKept = seen?.isKept ?? (this.#months.size < this.#count || !this.hasPassed(startedAtMs, this.#newestMs));
-    this.#months.set(month, { isKept, hasComplete: problemCount === 0 });
+    this.#months.set(month, { isKept, hasComplete: problemCount === 0, chosenAtMs: startedAtMs });
     return isKept ? "monthly" : "former";
   }
 

@@ -27,6 +27,7 @@ test.each([
   ["months without a backup do not count", ["2024-03-05", "2025-03-05", "2026-03-05"], ["2024-03-05"]],
   ["the last complete one stays, too", ["2026-02-01", "2026-02-02", "2026-02-03!", "2026-02-04!"], ["2026-02-01", "2026-02-03!"]],
   ["a run with a wrong date displaces none", ["2026-02-05", "2026-03-05", "1970-01-01"], []],
+  ["nor does one whose wrong date is in a kept month", ["2026-02-20", "2026-02-28", "2026-03-31", "2026-02-10"], ["2026-02-20"]],
 ])("with three monthly generations, %s", (_, dates, expired) => {
   expect(expiredOf(dates, 3)).toEqual(expired);
 });
