@@ -27,6 +27,7 @@ async function readLastAccess(client: Client, name: string, createdAtMs: number)
   const [current, previous] = await keptVersions({ client }, register, { limit: 2 });
   // A directory that was made after the settings had been deleted was private.
   if (current?.tombstone && createdAtMs > current.writtenAtMs) return false;
+  if (current?.tombstone && (await hasWritesAfter(client, markerOf(`/${name}`), current.writtenAtMs))) return false;
   const last = current?.tombstone ? previous : current;
   if (last === undefined || last.tombstone) return undefined;
   try {
@@ -35,6 +36,18 @@ async function readLastAccess(client: Client, name: string, createdAtMs: number)
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") return undefined;
     throw error;
+  }
+}
+
+/** `qdfs put` makes a directory without a marker, so only its files show that it has existed. */
+async function hasWritesAfter(client: Client, marker: string, atMs: number): Promise<boolean> {
+  for (let after = marker; ; ) {
+    const { entries, more, incomplete } = await client.names(marker, { after, deleted: true, deletedSinceMs: atMs });
+    if (entries.some(({ writtenAtMs }) => writtenAtMs > atMs)) return true;
+    requireComplete(incomplete);
+    const last = entries.at(-1);
+    if (!more || last === undefined) return false;
+    after = last.name;
   }
 }
 

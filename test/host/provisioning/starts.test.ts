@@ -290,3 +290,12 @@ test("a bucket whose former access is unknown stays private only if old content 
   expect(await start("forgetful", ["trashed:public", "bare:public"])).toMatch(/trashed .*former access is unknown/);
   expect([await readAccess("trashed"), await readAccess("bare")]).toEqual(["private", "public"]);
 });
+
+test("a directory without a marker does not inherit the access of an earlier bucket either", async () => {
+  await start("implied", ["implied:public"]);
+  await deleteBucket("implied");
+  await Bun.sleep(2);
+  await fillTrash("implied");
+  await start("implied", ["implied:public"]);
+  expect(await readAccess("implied")).toBe("private");
+});
