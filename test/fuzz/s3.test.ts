@@ -139,7 +139,9 @@ describe("a form", () => {
     ),
     async ([text, boundary]) => {
       const request = await requestWith("POST", "/photos", { "content-type": `multipart/form-data; boundary=${boundary}` });
-      const form = request && (await unlessRefused(() => parsePostForm(request, cut(Buffer.from(text)), secrets, NOW_MS)));
+      const form =
+        request &&
+        (await unlessRefused(() => parsePostForm(request, cut(Buffer.from(text)), async (verify) => verify(secrets), NOW_MS)));
       if (form?.signed !== undefined) throw new Error("nobody has signed it");
     },
     { ...QUICK, runs: 300 },

@@ -66,7 +66,7 @@ export class Callers {
    * @throws S3Error as `verify`; InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
    */
   authenticate(nowMs: number, verify: (secrets: Secrets) => VerifiedSignature | undefined): Promise<Authentication> {
-    return this.#withNewKeys(undefined, (users) => {
+    return this.#withNewKeys((users) => {
       let identity: Identity | undefined;
       const signed = verify((accessKey, token) => {
         identity = this.#identify(accessKey, token, nowMs, users);
@@ -81,27 +81,23 @@ export class Callers {
    * @throws S3Error InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
    */
   identify(accessKey: string, token?: string, ageMs?: number): Promise<Identity> {
-    return this.#withUsers(ageMs, (users) => {
-      const identity = this.#identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
-      if (identity === undefined) throw noSuchKey(accessKey);
-      return identity;
-    });
+    return this.#withUsers(ageMs, (users) => this.#requireIdentity(accessKey, token, users));
+  }
+
+  /** Like `identify`, for a key that may have been created a moment ago. */
+  identifyNew(accessKey: string): Promise<Identity> {
+    return this.#withNewKeys((users) => this.#requireIdentity(accessKey, undefined, users));
+  }
+
+  #requireIdentity(accessKey: string, token: string | undefined, users: UserDirectory): Identity {
+    const identity = this.#identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
+    if (identity === undefined) throw noSuchKey(accessKey);
+    return identity;
   }
 
   /** Looks up the signer of a verified request again, because it may have been removed since. @throws S3Error as `identify` */
   async signerOf(signed: VerifiedSignature | undefined, ageMs?: number): Promise<Signer | undefined> {
     return signed && signerOf(signed, await this.identify(signed.accessKey, signed.token, ageMs));
-  }
-
-  /** The secrets of all callers, for a signature that can be checked only once. Follow it with `signerOf`. */
-  async secrets(nowMs: number): Promise<Secrets> {
-    // S3 keys must work while the users cannot be read, so that failure is reported only to callers that are not S3 keys.
-    const read = await this.users().catch((failure: unknown) => ({ failure }));
-    return (accessKey, token) => {
-      const identity = this.#identify(accessKey, token, nowMs, "failure" in read ? NOBODY : read);
-      if (identity === undefined && "failure" in read) throw read.failure;
-      return identity?.secret;
-    };
   }
 
   /** Whether this text is or was an access key, and so is safe to log. It need not be valid. */
@@ -139,14 +135,14 @@ export class Callers {
   }
 
   /** An unknown key may have been created a moment ago, so the keys are read again before it is refused. */
-  async #withNewKeys<Found>(ageMs: number | undefined, find: (users: UserDirectory) => Found): Promise<Found> {
+  async #withNewKeys<Found>(find: (users: UserDirectory) => Found): Promise<Found> {
     try {
-      return await this.#withUsers(ageMs, find);
+      return await this.#withUsers(undefined, find);
     } catch (error) {
       if (!(error instanceof S3Error) || error.code !== "InvalidAccessKeyId") throw error;
     }
     await this.#readNewKeys();
-    return await this.#withUsers(ageMs, find);
+    return await this.#withUsers(undefined, find);
   }
 
   /** Tries `find` without reading the users, and reads them only if it does not know the caller. */

@@ -28,6 +28,9 @@ export interface PostForm {
   readonly payload: Payload;
 }
 
+/** Calls `verify` with the secrets of the callers, and perhaps again with newer ones. */
+export type WithSecrets = (verify: (secrets: Secrets) => VerifiedSignature) => Promise<VerifiedSignature | undefined>;
+
 /**
  * Reads and checks the fields. The file is read later, through the payload.
  * @throws S3Error. The payload throws one if the policy does not allow the length of the file
@@ -35,7 +38,7 @@ export interface PostForm {
 export async function parsePostForm(
   request: S3Request,
   source: AsyncIterable<Uint8Array>,
-  secrets: Secrets,
+  withSecrets: WithSecrets,
   nowMs: number,
 ): Promise<PostForm> {
   const type = request.headers.get("content-type") ?? "";
@@ -52,7 +55,7 @@ export async function parsePostForm(
   // The signature does not cover the query, which could select another operation. So it is dropped.
   const put = { ...request, method: "PUT", key, query: new Map<string, string>(), repeated: [], headers: fields };
   const policy = fields.get("policy");
-  const signed = policy === undefined ? undefined : checkSigned(policy, fields, secrets);
+  const signed = policy === undefined ? undefined : await withSecrets((secrets) => checkSigned(policy, fields, secrets));
   const range = policy === undefined ? undefined : checkPolicy(policy, fields, request.bucket, nowMs);
   // In a form, tags are XML. The policy applies to the field as it was sent.
   const tagging = fields.get("tagging");

@@ -128,16 +128,21 @@ export class ClusterMetrics {
   }
 
   async #accepts(bearer: string, arrival: () => Arrival): Promise<boolean> {
-    const checked = this.#check(bearer, arrival).then((verdict) => {
+    const wasAccepted = this.#accepted.use(bearer);
+    const checked = this.#check(bearer, arrival, wasAccepted).then((verdict) => {
       if (verdict === false) this.#accepted.delete(bearer);
       else if (verdict !== undefined) this.#accepted.add(bearer, verdict.expiresAtMs);
     });
-    await (this.#accepted.use(bearer) ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
+    await (wasAccepted ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
     return this.#accepted.use(bearer);
   }
 
   /** Returns undefined if the token's signer cannot be looked up now. */
-  async #check(bearer: string, arrival: () => Arrival): Promise<{ readonly expiresAtMs: number } | false | undefined> {
+  async #check(
+    bearer: string,
+    arrival: () => Arrival,
+    wasAccepted: boolean,
+  ): Promise<{ readonly expiresAtMs: number } | false | undefined> {
     const { token, callers, clock } = this.#parts;
     if (token !== undefined && isSameSecret(bearer, token)) return { expiresAtMs: 0 };
     // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
@@ -145,7 +150,7 @@ export class ClusterMetrics {
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Claims), Buffer.from(claims, "base64url").toString());
     if (!parsed.success || more.length > 0 || parsed.output.exp * 1_000 < clock.wallMs()) return false;
     try {
-      const signer = await callers.identify(parsed.output.sub);
+      const signer = await (wasAccepted ? callers.identify(parsed.output.sub) : callers.identifyNew(parsed.output.sub));
       const { caller, secret } = signer;
       if (typeof secret !== "string") return false;
       if (!isSameSecret(signature, createHmac("sha512", secret).update(`${header}.${claims}`).digest("base64url"))) return false;

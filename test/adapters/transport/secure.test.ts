@@ -226,6 +226,19 @@ describe("a server of a secure cluster", () => {
     expect(await new Promise((resolve) => stream.on("error", (error) => resolve(error.message)))).toContain("has no credentials");
     expect(seen.asked).toBe(1);
   });
+
+  test("gets the newest accounts before it judges the caller of a gRPC stream", async () => {
+    const gate = await cluster.gate("dn-1");
+    const client = new StandardClient((await serve(gate)).address, {}, { ca: cluster.ca, server: "dn-1" });
+    closing.push(() => client.close());
+    gate.catchUpFor = () => Promise.reject(new QdfsError("CLUSTER_WAITING", "not yet"));
+    expect(await once(client.stream(SESSION_PATH), "error")).toMatchObject([{ details: "not yet" }]);
+    gate.catchUpFor = async () => {
+      await Bun.sleep(10);
+      gate.callerOf = (_, address) => ({ address, node: 0 });
+    };
+    expect(await client.services()).toContain("qdfs.v1.DataNode");
+  });
 });
 
 describe("when the access of a member changes", () => {

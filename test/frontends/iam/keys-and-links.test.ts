@@ -1,8 +1,10 @@
 /** S3 keys and links to files, as a real gateway judges them. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { ACCESS_KEYS } from "../../../src/core/base/register-name.ts";
+import { AccessKeys } from "../../../src/frontends/iam/access-keys.ts";
 import { type AccessKey, readOpenKeys } from "../../../src/frontends/iam/keys/open-keys.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { shareLink, type WantedLink } from "../../../src/frontends/iam/keys/share-link.ts";
@@ -52,6 +54,33 @@ describe("in an open cluster", () => {
     for (const name of ["first", "second", "third"]) {
       const key = await keys.create({ ...ALL, name });
       expect((await fetch(await linkOf(s3, { key }))).status).toBe(200);
+      await keys.revoke(name);
+    }
+  });
+
+  test("a new key signs an upload form at once", async () => {
+    using _stale = spyOn(AccessKeys.prototype, "refresh").mockResolvedValue();
+    const conditions = [{ bucket: "photos" }, { key: "form" }];
+    const policy = btoa(JSON.stringify({ expiration: new Date(Date.now() + DAY_MS), conditions }));
+    for (const name of ["form-1", "form-2"]) {
+      const { accessKey, secretKey } = await keys.create({ ...ALL, name });
+      const signature = createHmac("sha1", secretKey).update(policy).digest("base64");
+      const body = new FormData();
+      for (const field of Object.entries({ key: "form", AWSAccessKeyId: accessKey, policy, signature })) body.append(...field);
+      body.append("file", new Blob(["a"]), "a");
+      expect((await fetch(`${s3.gateway.endpoint}/photos`, { method: "POST", body })).status).toBe(204);
+      await keys.revoke(name);
+    }
+  });
+
+  test("a new key opens the metrics at once", async () => {
+    using _stale = spyOn(AccessKeys.prototype, "refresh").mockResolvedValue();
+    for (const name of ["scraper-1", "scraper-2"]) {
+      const { accessKey, secretKey } = await keys.create({ ...ALL, name });
+      const parts = [{ alg: "HS512" }, { sub: accessKey, iss: "prometheus", exp: 2 ** 32 }];
+      const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+      const authorization = `Bearer ${text}.${createHmac("sha512", secretKey).update(text).digest("base64url")}`;
+      expect((await fetch(`${s3.gateway.endpoint}/minio/v2/metrics/cluster`, { headers: { authorization } })).status).toBe(200);
       await keys.revoke(name);
     }
   });

@@ -23,7 +23,12 @@ function bodyOf(fields: Fields, file: string, fileName = "C:\\photos\\dück.txt"
 }
 
 function parse(body: string, borders: readonly number[] = [], type = "multipart/form-data; boundary=qaqa") {
-  return parsePostForm(parseRequest("POST", "/photos", ["Content-Type", type]), cut(Buffer.from(body), borders), secrets, NOW_MS);
+  return parsePostForm(
+    parseRequest("POST", "/photos", ["Content-Type", type]),
+    cut(Buffer.from(body), borders),
+    async (verify) => verify(secrets),
+    NOW_MS,
+  );
 }
 
 /** Adds a policy that allows these fields, and signs it. */
@@ -78,7 +83,12 @@ describe("a form", () => {
 
   test("cannot become another request by its URL, which is not signed", async () => {
     const url = parseRequest("POST", "/photos?tagging&uploadId=1", ["Content-Type", "multipart/form-data; boundary=qaqa"]);
-    const { request } = await parsePostForm(url, cut(Buffer.from(bodyOf(fields, "hello")), []), secrets, NOW_MS);
+    const { request } = await parsePostForm(
+      url,
+      cut(Buffer.from(bodyOf(fields, "hello")), []),
+      async (verify) => verify(secrets),
+      NOW_MS,
+    );
     expect([...request.query]).toEqual([]);
   });
 

@@ -40,7 +40,7 @@ test("the metrics need a token that was signed with a secret key", async () => {
 test("while the users cannot be read, a token keeps the result of its last check", async () => {
   const failing = (code) => () => Promise.reject(new S3Error(code, "failed"));
   const known = async () => ({ caller: { kind: "key" }, secret: "secret" });
-  const callers = { identify: known };
+  const callers = { identify: known, identifyNew: () => callers.identify() };
   const { clock, timers } = realRuntime("warn");
   const metrics = new ClusterMetrics({ callers, clock, timers, own: async () => "" });
   const claims = { sub: "chief", iss: "prometheus", exp: Date.now() / 1000 + 3600 };
@@ -69,7 +69,12 @@ test.each([
     };
     using _ = spyOn(managing, "isManager").mockReturnValue(true);
     const clock = { wallMs: () => minutes * 60_000, monotonicMs: () => minutes * 60_000 };
-    const metrics = new ClusterMetrics({ callers: { identify }, clock, timers: realRuntime("warn").timers, own: async () => "" });
+    const metrics = new ClusterMetrics({
+      callers: { identify, identifyNew: identify },
+      clock,
+      timers: realRuntime("warn").timers,
+      own: async () => "",
+    });
     const bearer = `Bearer ${webToken("secret", { sub: "chief", iss: "prometheus", exp })}`;
     for (; minutes <= endMinutes; minutes += stepMinutes)
       expect((await metrics.answer("GET", "/minio/v2/metrics/node", () => ({}), bearer)).status).toBe(

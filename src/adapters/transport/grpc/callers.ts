@@ -36,14 +36,21 @@ export function authorizationIn({ metadata }: Pick<Call, "metadata">): string | 
   return typeof proof === "string" ? proof : undefined;
 }
 
-/** Authenticates the caller of a stream. If access is denied, ends the stream with that error and returns undefined. */
-export function admit<Q, A>(stream: ServerDuplexStream<Q, A>, callerOf: CallerOf): Caller | undefined {
-  try {
-    return callerOf(stream);
-  } catch (error) {
-    if (!(error instanceof QdfsError)) throw error;
+/** Returns a handler that authenticates the caller of a stream before `serve`. A refusal ends the stream with its error. */
+export function admitting<Q, A>(
+  gate: Gate | undefined,
+  callerOf: CallerOf,
+  serve: (stream: ServerDuplexStream<Q, A>, caller: Caller) => void,
+): (stream: ServerDuplexStream<Q, A>) => Promise<void> {
+  return async (stream) => {
     stream.on("error", () => {});
-    stream.emit("error", statusOf(error));
-    return undefined;
-  }
+    try {
+      const catchingUp = gate?.catchUpFor?.(authorizationIn(stream) ?? null);
+      if (catchingUp !== undefined) await catchingUp;
+      if (!stream.cancelled) serve(stream, callerOf(stream));
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      stream.emit("error", statusOf(error));
+    }
+  };
 }

@@ -12,7 +12,7 @@ import type { ControlApi } from "../control-methods.ts";
 import { listenFailure } from "../listen-failure.ts";
 import { SessionHost } from "../session/host.ts";
 import type { ServerWire, SessionService } from "../session/wire.ts";
-import { admit, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
+import { admitting, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
 import { addControlService } from "./control.ts";
 import { dropDistantDeadlines } from "./distant-deadlines.ts";
 import { FILES_SERVICE, type FilesFrontEnd, FilesService } from "./files.ts";
@@ -87,6 +87,7 @@ export class GrpcServer {
         this.#server,
         [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
         callersOrBearers(gate, hasTls),
+        gate,
       );
     };
   }
@@ -161,10 +162,7 @@ export class GrpcServer {
   }
 
   #addSessions(sessions: SessionHost, callerOf: CallerOf): void {
-    const session = (stream: Stream): void => {
-      const caller = admit(stream, callerOf);
-      if (caller !== undefined) serve(stream, sessions, caller);
-    };
+    const session = admitting(this.#options.gate, callerOf, (stream: Stream, caller) => serve(stream, sessions, caller));
     this.#server.addService({ session: methodDefinition(SESSION_PATH, true) }, { session });
   }
 }

@@ -24,7 +24,7 @@ import type { Algorithm } from "../../s3-protocol/checksums.ts";
 import { readXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type Payload, payloadOf } from "../../s3-protocol/payload.ts";
 import { readAll } from "../../s3-protocol/piece-reader.ts";
-import { formAnswer, parsePostForm } from "../../s3-protocol/post-form.ts";
+import { formAnswer, parsePostForm, type WithSecrets } from "../../s3-protocol/post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { asS3Error, errorXml, S3Error } from "../../s3-protocol/s3-error.ts";
 import { verifySignatureNow } from "../../s3-protocol/signature.ts";
@@ -335,7 +335,9 @@ export class Gateway {
       return await servePage(whole, settings ?? {}, common.origin, run);
     }
     if (record !== undefined) record.operation = "PostObject";
-    const form = await parsePostForm(request, source, recordingKey(record, await callers.secrets(nowMs), callers), nowMs);
+    const withSecrets: WithSecrets = async (verify) =>
+      (await callers.authenticate(nowMs, (secrets) => verify(recordingKey(record, secrets, callers)))).signed;
+    const form = await parsePostForm(request, source, withSecrets, nowMs);
     const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
     recordSigner(record, put.signer);
     if (record !== undefined) record.key = form.request.key;
