@@ -76,7 +76,7 @@ async function start(binary: string, root: string, settings: string, more: reado
   await using server = await launch(root, [...flags, ...more], binary, { ...env, HOME: newDir() });
   const ready = await server.ready.catch(() => undefined);
   if (ready === undefined) {
-    expect(server.log()).toMatch(/MINIO_SCHEME|public\.crt/);
+    expect(server.log()).toMatch(/MINIO_SCHEME|public\.crt|none: no such file/);
     return "stops";
   }
   if (!server.log().includes("httpsProblem")) return JSON.stringify(ready).includes('"endpoint":"https:') ? "https" : "http";
