@@ -72,6 +72,8 @@ test.each([
   ["get --version 1 /a a", "write the version after the path, as in PATH@1"],
   ["cat /a --version-id=12", "PATH@12"],
   ["put --version 1 a /a", "did you mean --if-version?"],
+  ["cp --quorum 1 a qdfs:/a", "`qdfs put` and `qdfs get` have it"],
+  ["backup --to b --keep-daily 7", "--keep 30d"],
   ["bench put", "--only put"],
   ["bench reads", "--mix read-heavy"],
   ["bench --workload balanced", "use --mix"],

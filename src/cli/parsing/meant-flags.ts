@@ -52,6 +52,14 @@ export function versionAdvice(command: string, option: string, typed: readonly s
   return `write the version after the path, as in PATH@${version}`;
 }
 
+/** Says what to use instead of an `option` that a similar command or restic has. */
+export function substituteAdvice(command: string, option: string): string | undefined {
+  if (command === "cp" && ["--quorum", "--grpc"].includes(option)) return "`qdfs put` and `qdfs get` have it";
+  if (command === "backup" && /^--keep-(last|hourly|daily|weekly|yearly|within)$/.test(option))
+    return "--keep 30d keeps every generation for 30 days, and --keep-monthly 12 keeps one a month for a year";
+  return undefined;
+}
+
 function findValue(option: string, typed: readonly string[]): string {
   const words = typed.flatMap((word) => word.split("="));
   return words[words.indexOf(option) + 1] ?? "";

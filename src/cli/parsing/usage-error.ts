@@ -3,7 +3,7 @@
 import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { meantFlag, quorumAdvice, versionAdvice } from "./meant-flags.ts";
+import { meantFlag, quorumAdvice, substituteAdvice, versionAdvice } from "./meant-flags.ts";
 import { nearestOf } from "./nearest.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
@@ -65,7 +65,7 @@ export function asUsageError(
     return refused(`${name}: ${first.replace(/\.$/, "").replace(/^./, (letter) => letter.toLowerCase())}`);
   if (COPY_ALL.includes(name) && ONLY_SYNC.includes(option))
     return refused(`${name} has no option ${option}: use \`qdfs sync\`, which has it`);
-  const advice = quorumAdvice(option, typed, names) ?? versionAdvice(name, option, typed);
+  const advice = substituteAdvice(name, option) ?? quorumAdvice(option, typed, names) ?? versionAdvice(name, option, typed);
   if (advice !== undefined) return refused(`${name} has no option ${option}: ${advice}`);
   const longNames = names.filter((one) => one.startsWith("--")).map((one) => one.slice(2));
   const near = option.length > 3 ? nearestOf(option.replace(/^-+/, ""), longNames) : undefined;

@@ -4,6 +4,7 @@ import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatMany } from "../../core/base/units.ts";
+import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Environment } from "../../host/local/small-file.ts";
 import { warnOfAccess } from "../../host/provisioning/access-watch.ts";
@@ -59,7 +60,7 @@ export async function provisionAtStart(runtime: Runtime, address: string, start:
     if (waiting !== undefined) throw waiting;
   } catch (error) {
     const problem = await tolerateFailure(target, { server, declared: entries, buckets: start.buckets }, error);
-    const command = shellCommand`qdfs provision ${start.file ?? "FILE"}`;
+    const command = shellCommand`qdfs provision ${start.file ?? "FILE"} ${ownStoreFlags(client.map)}`;
     const advice = `Once that is resolved, restart it or run \`${command}\``;
     output.warning(`the server starts without applying all of its provisioning file: ${problem}. ${advice}`, {
       provisionFailed: problem,

@@ -17,6 +17,7 @@ import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
 import { type Node, NodeState, Standing } from "../wire/messages.ts";
 import { helmUpgrade, isListed, wayOf } from "./launch.ts";
+import { otherPortOf } from "./other-port.ts";
 
 export const ONE_COPY_RISK = "the loss of any one disk then loses the store";
 const SAME_FLAGS = "restart like this, with your other flags";
@@ -78,6 +79,9 @@ function longerList(map: ObservedMap, count: number, quorum: string | undefined)
     return [shellCommand`systemctl restart ${map.launch.unit}`, edit, dropQuorum, inTurn];
   }
   const words = [isList ? "LIST" : directoryOf(map), ...added, ...(quorum === undefined ? [] : ["--quorum", quorum])];
+  // A list does not keep the port that a single directory has chosen.
+  const port = isList ? undefined : otherPortOf(map);
+  if (port !== undefined) words.push("--port", String(port));
   return [shellCommand`qdfs server ${words}`, SAME_FLAGS, dropQuorum, inTurn];
 }
 

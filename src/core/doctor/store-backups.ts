@@ -12,9 +12,12 @@ export function backupFindings({ backups = [] }: Pick<Observations, "backups">):
   );
 }
 
-/** One line for each target. There is none if the state of the backups is unknown. */
-export function formatBackups({ backups }: Pick<Observations, "backups">): readonly string[] {
-  if (backups?.length === 0) return ["no backup of the files is recorded   # qdfs backup --to TARGET"];
+/** One line for each target. There is none if the state of the backups is unknown. `aim` adds the store's address to a command. */
+export function formatBackups(
+  { backups }: Pick<Observations, "backups">,
+  aim = (command: string): string => command,
+): readonly string[] {
+  if (backups?.length === 0) return [`no backup of the files is recorded   # ${aim("qdfs backup --to TARGET")}`];
   return (backups ?? []).map((backup) =>
     oneLine(`backup to ${backup.target}${formatSchedule(backup)}: ${formatSuccess(backup)}${formatExclusions(backup)}`),
   );

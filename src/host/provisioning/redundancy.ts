@@ -6,6 +6,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import type { SetStorageRequest } from "../../core/wire/messages.ts";
 import { applyOnce, type Starter, warnNotApplied } from "./start-record.ts";
 
@@ -19,7 +20,7 @@ export function provisionQuorum(starter: Starter, wanted: QuorumSpec, set: () =>
     if (n === policy.n && w === policy.w && r === policy.r) return;
     if (standing === "unknown" && n >= policy.n && w >= policy.w && r >= policy.r) return void (await set());
     const what = `the quorum ${spec} is declared, but the cluster keeps ${formatQuorum(policy)}`;
-    warnNotApplied(starter.log, what, standing, shellCommand`qdfs quorum set ${spec}`);
+    warnNotApplied(starter.log, what, standing, shellCommand`qdfs quorum set ${spec} ${ownStoreFlags(starter.client.map)}`);
   });
 }
 
@@ -35,7 +36,7 @@ export async function provisionStorage(starter: Starter, wanted: SetStorageReque
     if (isInForce || standing === "edited" || (standing === "unknown" && isSafe)) return void (await set());
     const what = `--storage ${words.join(" ")} is declared, but the cluster keeps its storage (${formatCode(current)})`;
     const risk = wanted.acceptRisk ? ["--accept-risk"] : [];
-    warnNotApplied(starter.log, what, standing, shellCommand`qdfs storage set ${[...words, ...risk]}`);
+    warnNotApplied(starter.log, what, standing, shellCommand`qdfs storage set ${[...words, ...risk]} ${ownStoreFlags(map)}`);
   });
 }
 

@@ -3,6 +3,7 @@ import { backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
+import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
@@ -62,7 +63,7 @@ async function provisionBucket(
 ): Promise<void> {
   const { client, runtime, by, log } = admin;
   const buckets = new Buckets(client, runtime);
-  const publish = shellCommand`qdfs bucket set ${name} --public read`;
+  const publish = shellCommand`qdfs bucket set ${name} --public read ${ownStoreFlags(client.map)}`;
   const created = await createIfMissing(admin, buckets, { name, publicRead }, standing);
   if (created?.whyPrivate !== undefined) {
     const what = `the bucket ${name} is declared public, but was created again as a private one`;

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { addition, emptying, lostDiskChoice, moreCopies, moreMachines, moreRoom } from "../../../src/core/doctor/disk-advice.ts";
 import { commonLaunch } from "../../../src/core/doctor/launch.ts";
+import { ownStoreFlags } from "../../../src/core/doctor/other-port.ts";
 import { Standing } from "../../../src/core/wire/messages.ts";
 import { observationsOf } from "./fakes.ts";
 
@@ -44,6 +45,14 @@ test.each([
     expect(lines).not.toBeEmpty();
     expect(lines.filter((line) => /^qdfs (datanode|supernode|token create)/.test(line))).toEqual([]);
   }
+});
+
+test("advice names the port of a second store, but not the default one", () => {
+  const at = (address) => ({ ...observed(SERVER, SINGLE).map, supernodes: [address] });
+  expect(addition(at("127.0.0.1:7250"))).toContain("--port 7250");
+  expect(ownStoreFlags(at("127.0.0.1:7250"))).toEqual(["--supernode", "127.0.0.1:7250"]);
+  expect(addition(at("127.0.0.1:7000"))).not.toContain("--port");
+  expect(ownStoreFlags(at("127.0.0.1:7000"))).toEqual([]);
 });
 
 test("with the chart, datanode.replicas is the first advice only if the last pods are missing", () => {

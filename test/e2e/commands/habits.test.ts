@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { consistencyFor } from "../../../src/cli/flags/request-quorum.ts";
+import { withoutClusters } from "../../../src/cli/locations/named-paths.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { fails, scratch, startCluster } from "../../support/harness.ts";
@@ -94,4 +95,16 @@ test("cp downloads by its own rules for directories, and replaces a named file",
     await qdfs(`cp ${line}`);
     expect(readFileSync(`${local}/${path}`, "utf8")).toBe("content");
   }
+});
+
+test("cp warns if a missing local directory turns a download into a copy within the cluster", async () => {
+  expect(await qdfs("cp qdfs:/stored/a LOCAL/missing/a")).toContain("nothing is downloaded");
+  expect(await qdfs("cat LOCAL/missing/a")).toBe("content");
+  expect(await qdfs("cp qdfs:/stored/a /not-local-qdfs/a")).not.toContain("warning");
+  expect(withoutClusters("cp", ["--", "qdfs:/a", "./missing/too/"]).named?.transfer).toBe("download");
+});
+
+test("the doctor suggests backups of the store that it has examined", async () => {
+  const { stdout } = await cluster.run(["doctor", "--supernode", cluster.address]);
+  expect(`${stdout}`.match(/# qdfs --supernode \S+ backup/g)).toHaveLength(2);
 });

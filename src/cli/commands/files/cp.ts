@@ -3,6 +3,7 @@ import type { Client } from "../../../client/connect.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { shellQuote } from "../../../core/base/shell.ts";
 import { author } from "../../../host/local/author.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { atFlag } from "../../flags/at-flag.ts";
@@ -29,9 +30,9 @@ export class CpCommand extends TwoPathsCommand {
       If a source would replace a file of another source, it is left out, and the command fails after it has copied the others.
 
       A and B are both in the cluster, unless only one of them begins with qdfs: or NAME: of a saved cluster, and the other is
-      local. A path is local if it or its directory exists on this machine; / does not count. The command then uploads like
-      \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name. It treats symbolic links as they
-      do, and does not take --dry-run.
+      local. A path is local if it begins with ./ or ../, or if it or its directory exists on this machine; / does not count.
+      The command then uploads like \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name.
+      It treats symbolic links as they do, and does not take --dry-run.
 
       With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
       version 3 of A.
@@ -58,14 +59,22 @@ export class CpCommand extends TwoPathsCommand {
   protected override readonly participle = "copied";
   protected override mutates = true;
   #transfer: NamedPaths["transfer"];
+  #doubtful: string | undefined;
 
   override setNamedPaths(named: NamedPaths | undefined): void {
     super.setNamedPaths(named);
     this.#transfer = named?.transfer;
+    this.#doubtful = named?.doubtful;
     this.mutates = this.#transfer !== "download";
   }
 
   override async run(output: Output): Promise<Exit> {
+    if (this.#doubtful === this.to && !output.options.quiet)
+      output.warning(
+        `warning: nothing is downloaded to ${shellQuote(this.to)}. It is taken as a path in the cluster, because its directory ` +
+          "does not exist on this machine. To download, create that directory first, or use `qdfs get`",
+        { looksLocal: this.to },
+      );
     if (this.#transfer === undefined) return await super.run(output);
     if (this.dryRun)
       throw new QdfsError("BAD_USAGE", "cp takes --dry-run only within a cluster, so nothing was copied", {

@@ -6,7 +6,7 @@ import { fitProse } from "../../../core/base/terminal.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/base/units.ts";
 import { addressLegend } from "../../../core/cluster/membership/node-names.ts";
-import { type BackupAge, backupAge } from "../../../core/doctor/backup.ts";
+import { backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
@@ -99,13 +99,7 @@ export class DoctorCommand extends ClientCommand {
           mirrors: observations.mirrors?.map(mirrorRow) ?? null,
           ...members,
         },
-        formatDiagnosis(
-          observations,
-          findings.map((one) => ({ ...one, fix: one.fix.map((line) => aimAtSameCluster(line, this)) })),
-          nodes,
-          hosts,
-          backup,
-        ),
+        formatDiagnosis(observations, findings, nodes, hosts, (line) => aimAtSameCluster(line, this)),
       );
       return healthy ? Exit.DONE : Exit.VIOLATION;
     });
@@ -143,10 +137,11 @@ function formatDiagnosis(
   all: readonly DoctorFinding[],
   rows: readonly HealthRow[],
   hosts: readonly HostRow[],
-  backup: BackupAge | undefined,
+  aim: (commands: string) => string,
 ): string {
   const { map, files, status } = observations;
-  const findings = byCause(all);
+  const findings = byCause(all.map((one) => ({ ...one, fix: one.fix.map(aim) })));
+  const backup = backupAge(observations);
   const wrong = findings.filter(({ severity }) => severity !== "note").length;
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
@@ -163,11 +158,11 @@ function formatDiagnosis(
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
     ...(observations.isBrief ? [] : ["The impact is counted in partitions."]),
-    ...(backup === undefined ? [] : ["", ...formatBackups(observations)]),
+    ...(backup === undefined ? [] : ["", ...formatBackups(observations, aim)]),
     // A store with a full backup needs none of the SuperNode's state.
     ...(backup === undefined || (backup.ageMs === null && observations.backups?.length)
       ? []
-      : [`${backup.words}   # ${backup.make}`]),
+      : [`${backup.words}   # ${aim(backup.make)}`]),
   ];
   return fitProse(lines.join("\n"));
 }
