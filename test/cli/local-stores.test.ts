@@ -32,3 +32,9 @@ test.each([
   expect(error.code).toBe("CLUSTER_UNREACHABLE");
   expect(error.details.hint).toMatch(/^start it.*--supernode 127.0.0.1:7250/s);
 });
+
+test("the way to a secure store includes one that needs no token", () => {
+  const output = recorder();
+  sayReached(output, { usual, others: [{ ...other, needsToken: true }] });
+  expect(output.warning.mock.calls[0][0]).toContain("QDFS_SERVER_DIR");
+});

@@ -12,7 +12,7 @@ export function backupFindings({ backups = [] }: Pick<Observations, "backups">):
   );
 }
 
-/** One line for each target. There is none if the state of the backups is unknown. `aim` adds the store's address to a command. */
+/** One line for each target. There is none if the state of the backups is unknown. `aim` adds the store's address. */
 export function formatBackups(
   { backups }: Pick<Observations, "backups">,
   aim = (command: string): string => command,

@@ -60,7 +60,7 @@ test("only an edit of the same source opens a bucket that its owner has closed, 
   await shared.client.put("/site/a", Buffer.from("a"));
   await close("site");
   const versions = await shared.versionsOf(PROVISIONED);
-  expect(await start("a", ["site:public"])).toContain("qdfs bucket set site --public read");
+  expect(await start("a", ["site:public"])).toContain("qdfs bucket set site --public read --supernode ");
   expect(await shared.versionsOf(PROVISIONED)).toEqual(versions);
   await start("b", ["site"]);
   for (const source of ["a", "new", "new"]) await start(source, ["site:public", "more"]);

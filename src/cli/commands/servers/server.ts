@@ -242,7 +242,8 @@ export class MinioServerCommand extends UpCommand {
     const port = await choosePort(flags.data, s3);
     if (port !== DEFAULTS.supernode.port) {
       const why = `port ${DEFAULTS.supernode.port} was not available at the first start of this store`;
-      output.notice(`${why}. Give commands --supernode 127.0.0.1:${port}, and the server --port ${port} if you add directories`);
+      const address = this.secure ? "with its token" : `127.0.0.1:${port}`;
+      output.notice(`${why}. Give commands --supernode ${address}, and the server --port ${port} if you add directories`);
     }
     return String(port);
   }
