@@ -43,7 +43,7 @@ export class Router implements ReadPace {
   toMeasure(order: readonly NodeNumber[], asked: number): NodeNumber | undefined {
     for (let index = asked; index < order.length; index += 1) {
       const node = order[index];
-      if (node !== undefined && this.#peers.session(node).state === "ready" && this.#choice.stale(node)) return node;
+      if (node !== undefined && this.#peers.session(node).state === "ready" && this.#choice.claimProbe(node)) return node;
     }
     return undefined;
   }

@@ -14,7 +14,7 @@
  * next replica, within a budget (hedge-budget.ts). Beyond the budget, only a replica that gives no sign of life is
  * replaced, because a busy one must not get even more load.
  *
- * **Measuring again.** The measurement of a replica that is never asked would never change. `stale` names replicas that
+ * **Measuring again.** The measurement of a replica that is never asked would never change. `claimProbe` names replicas that
  * should be asked for this purpose alone.
  */
 import type { NodeNumber } from "../base/ids.ts";
@@ -172,7 +172,7 @@ export class ReplicaChoice {
    * True if the node has not been measured for a while and should be asked for this purpose. Returns true once per period. New
    * nodes get some time first.
    */
-  stale(node: NodeNumber): boolean {
+  claimProbe(node: NodeNumber): boolean {
     const nowMs = this.#clock.monotonicMs();
     const measured = this.#of(node, nowMs);
     const isBusy = this.#reads - measured.askedAtRead >= MEASURE_AGAIN_READS;

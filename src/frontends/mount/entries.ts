@@ -63,7 +63,7 @@ export class Entries {
     const copy = Uint8Array.from(target);
     return this.#adding(parent, name, async () => {
       const node = await this.#put(parent, name, "link", 0o777, caller, copy);
-      await this.#tree.retention.closed(node);
+      await this.#tree.retention.lockAfterClose(node);
       return this.#statAndCountLookup(node);
     });
   }

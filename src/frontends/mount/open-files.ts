@@ -235,7 +235,7 @@ export class OpenFiles {
     } finally {
       this.#detach(handle);
     }
-    await tree.retention.closed(node);
+    await tree.retention.lockAfterClose(node);
   }
 
   async #resize(handle: Handle, sizeBytes: number): Promise<void> {
@@ -309,7 +309,7 @@ export class OpenFiles {
       } finally {
         this.#detach(id);
       }
-      await this.#tree.retention.closed(node);
+      await this.#tree.retention.lockAfterClose(node);
     });
   }
 

@@ -137,7 +137,7 @@ class Renaming {
   /** Applies the bucket's default retention to the copy under the new name, which has no object lock yet. */
   async #retain(node: Node): Promise<void> {
     if (node.stored !== undefined) this.#tree.retention.made(node, node.stored);
-    await this.#tree.retention.closed(node);
+    await this.#tree.retention.lockAfterClose(node);
   }
 
   /** Deletes the versions of a temporary name, which a versioned bucket would keep. Only logs failures: the rename is done. */

@@ -62,7 +62,7 @@ export class Retention {
   }
 
   /** Begins the retention, unless the file is open for writing. A failure is logged and retried. */
-  async closed(node: Node): Promise<void> {
+  async lockAfterClose(node: Node): Promise<void> {
     const waiting = this.#waiting.get(node);
     if (waiting === undefined || node.file?.handles.values().some(({ writes }) => writes)) return;
     const hasDefault = (await this.#rules.lastKnown(node.path))?.objectLock?.mode !== undefined;

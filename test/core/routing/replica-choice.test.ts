@@ -89,13 +89,13 @@ describe("the choice of replicas", () => {
 
   test("a node that was not measured for long is measured again, by one request at a time", () => {
     const { choice: of, runtime } = choice();
-    expect(of.stale(1)).toBe(false); // it has only just been measured
+    expect(of.claimProbe(1)).toBe(false); // it has only just been measured
     runtime.advance(MEASURE_AGAIN_MS);
-    expect([of.stale(1), of.stale(1)]).toEqual([true, false]);
+    expect([of.claimProbe(1), of.claimProbe(1)]).toEqual([true, false]);
     runtime.advance(MEASURE_AGAIN_MS / 2);
     of.measured(1, 4);
     runtime.advance(MEASURE_AGAIN_MS / 2);
-    expect(of.stale(1)).toBe(false);
+    expect(of.claimProbe(1)).toBe(false);
   });
 
   test("… or sooner under load, by one request in a hundred reads", () => {
@@ -105,12 +105,12 @@ describe("the choice of replicas", () => {
     for (let i = 0; i < 10 * MEASURE_AGAIN_READS; i += 1) {
       of.began();
       runtime.advance((2 * MEASURE_AGAIN_MS_MIN) / MEASURE_AGAIN_READS);
-      if (of.stale(1)) asked += 1;
+      if (of.claimProbe(1)) asked += 1;
     }
     expect(asked).toBe(10);
     for (let i = 0; i < 10 * MEASURE_AGAIN_READS; i += 1) {
       of.began();
-      if (of.stale(1)) asked += 1;
+      if (of.claimProbe(1)) asked += 1;
     }
     expect(asked).toBe(10); // no time has passed
   });

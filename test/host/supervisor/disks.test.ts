@@ -87,7 +87,7 @@ test("a hung disk gets one call, holds up no other disk, and catches up when it 
   release.resolve();
   await Bun.sleep(1);
   await state.refresh();
-  await state.stored();
+  await state.persist();
   expect([state.directories[0].fault, tokens()]).toEqual([undefined, ["new", "new"]]);
 });
 
@@ -101,7 +101,7 @@ test("the record goes neither into an empty directory nor onto a disk that was s
   renameSync(disk({ name: "node2" }), swapped);
   mkdirSync(emptied);
   state.update({ token: "new" });
-  await state.stored();
+  await state.persist();
   expect([own, swapped].map((path) => readMachineRecord(path, undefined).token)).toEqual(["new", "t"]);
   expect([readdirSync(empty), readdirSync(emptied)]).toEqual([[], []]);
 });

@@ -237,6 +237,18 @@ describe("the directories", () => {
       storedMap: () => undefined,
     });
 
+  test("of a store that is replacing its keys cannot become a cluster until it has finished", () => {
+    const directory = {
+      ...inspectDirectory(newDirectory(), undefined),
+      dataNodes: [{ identity: { clusterId: "c1", diskId: "d1" } }],
+    };
+    const map = { supernodes: ["127.0.0.1:7000"], nodes: [{ number: 1, diskId: "d1", grpc: "127.0.0.1:7001" }] };
+    const holdingsWith = (security) =>
+      holdingsOf({ name: "node1", secret: SECRET, directories: [directory], storedMap: () => ({ ...map, security }) });
+    expect(() => holdingsWith({ former: "the former certificate" })).toThrow("this cluster is replacing its keys");
+    expect(holdingsWith({ former: "" }).holds).toBe("standalone");
+  });
+
   test("are refused if they belong to another cluster, machine or secret, to MinIO, or are one directory", () => {
     const [own, foreign, minio, fresh] = [1, 2, 3, 4].map(() => newDirectory());
     writeMachineRecord(own, RECORD, undefined);
@@ -311,7 +323,7 @@ describe("an empty directory", () => {
     rmSync(a, { recursive: true });
     renameSync(c, a);
     await late.refresh();
-    await late.stored();
+    await late.persist();
     expect(layoutOf(late)).toEqual([b, 1, 0, undefined]);
 
     renameSync(a, c);

@@ -47,7 +47,7 @@ export class LockOperations {
   }
 
   /** A process loses its `fcntl` locks on a file when it closes any descriptor of that file. */
-  flushed(request: Request): Promise<void> {
+  unlockOnClose(request: Request): Promise<void> {
     return this.#locks.unlock(request.node, { owner: request.bigU64(16), flock: false, first: 0n, last: LAST_BYTE });
   }
 

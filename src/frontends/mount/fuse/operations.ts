@@ -255,7 +255,7 @@ export class Operations {
     try {
       await this.#files.flush(request.i64(0), this.#processes.closer(request.caller.pid));
     } finally {
-      await this.#locks?.flushed(request);
+      await this.#locks?.unlockOnClose(request);
     }
   }
 

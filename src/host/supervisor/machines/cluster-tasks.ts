@@ -222,7 +222,7 @@ export class ClusterTasks {
     const former = isAmbiguous ? [] : predecessorAccounts(map, token, name);
     this.#hasPredecessor = former.length > 0;
     if (!this.#hasPredecessor || !hasTakenOver(map, state)) return;
-    await state.stored(); // a disk that was mounted late still has one of those tokens
+    await state.persist(); // a disk that was mounted late still has one of those tokens
     for (const account of former) await client.removeAccount(account.name);
     this.#options.say(`revoked the former accounts of ${name}: ${andList(former.map((account) => account.name))}`);
   }

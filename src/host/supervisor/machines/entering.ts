@@ -152,7 +152,7 @@ export class EnteringMachine {
       state.update({ token: withAddresses(this.#options, token, known) });
       refuseIfGivenUp(state, answers);
     } finally {
-      await state.stored();
+      await state.persist();
     }
     return state;
   }

@@ -500,7 +500,7 @@ export class MachineServers {
   }
 
   #serverOf({ place, path }: ServerDirectory): KeptServer {
-    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.stored());
+    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.persist());
     this.#servers.set(place, server);
     return server;
   }

@@ -49,7 +49,7 @@ export class MachineState {
     await disks.inspect();
     const state = new MachineState(record, disks);
     state.update({});
-    await state.stored();
+    await state.persist();
     const failure = disks.directories.find(({ writeFailure }) => writeFailure)?.writeFailure;
     if (failure !== undefined && disks.directories.every((directory) => directory.record?.token !== record.token)) throw failure;
     state.#adopt();
@@ -86,7 +86,7 @@ export class MachineState {
   /** Where a command finds the record. A disk may just have begun to hang, so those that have answered now come first. */
   async recordRoots(): Promise<readonly string[]> {
     const answering = await this.#disks.answering(ANSWER_MS);
-    if (this.#seen().every(({ record }) => record === undefined)) await settlesWithin(STORE_MS, this.stored());
+    if (this.#seen().every(({ record }) => record === undefined)) await settlesWithin(STORE_MS, this.persist());
     const rank = (one: Directory): number =>
       2 * Number(answering.includes(one.path)) + Number(one.record?.token === this.#record.token);
     const holders = this.#seen().filter(({ record }) => record !== undefined);
@@ -114,8 +114,8 @@ export class MachineState {
     for (const { path } of this.#outdated()) if (!this.#disks.isBusy(path)) void this.#store(path);
   }
 
-  /** Resolves when the current record is durable on all disks that take it. */
-  async stored(): Promise<void> {
+  /** Writes the current record, and resolves when it is durable on all disks that take it. */
+  async persist(): Promise<void> {
     await Promise.all(this.#outdated().map(({ path }) => this.#store(path)));
   }
 

@@ -60,7 +60,7 @@ export class Machine {
   async noteHttps(servedHttps: boolean): Promise<void> {
     if ((this.record?.servedHttps ?? false) === servedHttps) return;
     this.#member?.state.update({ servedHttps });
-    await this.#member?.state.stored();
+    await this.#member?.state.persist();
   }
 
   get serving(): readonly ReadyLine[] {
@@ -90,7 +90,7 @@ export class Machine {
     this.#isStopped = true;
     for (const close of this.#closePorts) close();
     await Promise.all([this.#entering.stop(), this.#member?.servers.stop(), this.#tasks?.stop()]);
-    await this.#member?.state.stored();
+    await this.#member?.state.persist();
   }
 
   kill(): void {
@@ -166,7 +166,7 @@ export class Machine {
         serveMachinePort({
           ...served,
           host,
-          repair: (request) => this.#repair(request).finally(() => this.#member?.state.stored()),
+          repair: (request) => this.#repair(request).finally(() => this.#member?.state.persist()),
         }),
       );
   }
