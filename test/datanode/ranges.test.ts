@@ -131,6 +131,18 @@ test("a range of a coded chunk is read from its shards, and is decoded if holder
   expect(moved.whole).toBe(0);
 });
 
+test.each([
+  ["size", { sizeBytes: CHUNK_BYTES / 2 }],
+  ["checksum", { checksum: "xxh3:0123456789abcdef" }],
+])("a stripe whose %s differs from the file's head is not used, and the whole chunk is read instead", async (_, change) => {
+  await start({ code: { k: 2, m: 1 } });
+  tamper = (answer) =>
+    answer.blocks?.stripe ? { ...answer, blocks: { ...answer.blocks, stripe: { ...answer.blocks.stripe, ...change } } } : answer;
+  // With half the size, this range would be read from the second shard, whose blocks match their own checksums.
+  await expectRange(1100, 1200);
+  expect(moved.blockBytes).toBe(0);
+});
+
 test("a damaged shard is decoded from the others, and rebuilt", async () => {
   await start({ code: { k: 2, m: 1 } });
   const holder = cluster.members.find((member) => member.files.peek(firstChunkAt(member)[0]).every((b, at) => b === BYTES[at]));

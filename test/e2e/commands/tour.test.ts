@@ -10,8 +10,16 @@ import { bytesOf, fails, makeTree, putText, scratch, startCluster, textOf, until
 import { LONG } from "../../support/long.ts";
 
 let cluster: LocalCluster;
+/** The files that were uploaded to /tree. */
+let tree: Awaited<ReturnType<typeof treeOf>>;
 beforeAll(async () => {
   cluster = await startCluster();
+  using dir = scratch();
+  const local = join(dir.path, "in");
+  makeTree(local, LONG ? 120 : 24);
+  tree = await treeOf(local);
+  await cluster.ok(["put", "-r", local, "/tree"]);
+  await putText(cluster, "/range.txt", "0123456789");
 });
 afterAll(() => cluster?.stop());
 
@@ -67,7 +75,6 @@ describe("one file", () => {
   });
 
   test("can be asked for in parts", async () => {
-    await putText(cluster, "/range.txt", "0123456789");
     const { stdout } = await cluster.ok(["get", "/range.txt", "-", "--range", "2-4"]);
     expect(stdout.toString()).toBe("234");
   });
@@ -115,14 +122,11 @@ describe("one file", () => {
 describe("trees and listings", () => {
   test("a tree comes back identical, whatever its names", async () => {
     using dir = scratch();
-    makeTree(join(dir.path, "in"), LONG ? 120 : 24);
-    await cluster.ok(["put", "-r", join(dir.path, "in"), "/tree"]);
     await cluster.ok(["get", "-r", "/tree", join(dir.path, "out")]);
-    const [want, got] = [await treeOf(join(dir.path, "in")), await treeOf(join(dir.path, "out"))];
-    expect(got).toEqual(want);
+    expect(await treeOf(join(dir.path, "out"))).toEqual(tree);
     const listed = (await cluster.rows<Row>(["ls", "-r", "/tree"])).filter(({ type }) => type === "file").map(({ path }) => path);
     expect(listed.toSorted()).toEqual(
-      Object.keys(want)
+      Object.keys(tree)
         .map((path) => `/tree/${path}`)
         .toSorted(),
     );
