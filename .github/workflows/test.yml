@@ -8,6 +8,10 @@ permissions:
   contents: read
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -19,7 +23,7 @@ jobs:
         with:
           node-version: 20
       # As root, because tests install the programs that they lack, and mount small disks.
-      - run: .github/as-root .ci/run
+      - run: .github/as-root .ci/run --shard=${{ matrix.shard }}/${{ strategy.job-total }}
 
   ordinary-user:
     runs-on: ubuntu-24.04
