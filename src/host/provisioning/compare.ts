@@ -24,7 +24,7 @@ export async function provisionDrift(client: Client, runtime: Runtime): Promise<
   try {
     const record = (await provisionRegister(client).read(RECORD_TIMEOUT_MS))?.value;
     if (!record?.entries.length && !record?.files?.some(({ dropped }) => dropped.length > 0)) return undefined;
-    const { find, entries, nowMs } = await readStore(client, runtime);
+    const { find, entries, flags, nowMs } = await readStore(client, runtime);
     const differences = record.entries.flatMap(([kind, name, fields]) => {
       const entry = find(kind, name);
       const values = entry === undefined ? new Map([["absent", true]]) : fieldsOf(entry);
@@ -40,7 +40,7 @@ export async function provisionDrift(client: Client, runtime: Runtime): Promise<
     const dropped = (record.files ?? []).flatMap((file) =>
       namesIn(file.dropped)
         .filter((field) => effectOf(field) === "right")
-        .map((field) => `${shownPath(field)} of ${file.path}. ${howToEnd(field)}`),
+        .map((field) => `${shownPath(field)} of ${file.path}. ${howToEnd(field, flags)}`),
     );
     return { file: record.file, differences, dropped, outdated: record.outdated ?? [] };
   } catch (error) {

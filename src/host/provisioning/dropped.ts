@@ -63,8 +63,9 @@ export function isShutOut({ kind, values }: Entry, nowMs: number): boolean {
 }
 
 /** A sentence without its full stop. */
-export function howToEnd({ kind, name, field }: FieldName): string {
+export function howToEnd({ kind, name, field }: FieldName, storeFlags: readonly string[]): string {
   if (field === "object-lock") return "Object lock cannot be turned off";
-  if (kind === "buckets" && field === "absent") return `To remove it, run \`${shellCommand`qdfs bucket rm ${name}`}\``;
+  if (kind === "buckets" && field === "absent")
+    return `To remove it, run \`${shellCommand`qdfs bucket rm ${name} ${storeFlags}`}\``;
   return `To end it, write \`${field} = ${ENDINGS[field] ?? '"off"'}\` under [${kind}.${formatKey(name)}]`;
 }

@@ -74,9 +74,13 @@ export function withoutFields(entries: readonly Entry[], fields: readonly FieldN
   return entries.map((entry) => withFields(entry, (field) => !isLeftOut({ kind: entry.kind, name: entry.name, field })));
 }
 
-export function heldBackWarnings({ declaration: { source } }: Run, fields: readonly FieldName[]): readonly string[] {
+export function heldBackWarnings(
+  { flags }: StoreState,
+  { declaration: { source } }: Run,
+  fields: readonly FieldName[],
+): readonly string[] {
   if (fields.length === 0) return [];
   const why = "the store has no record of an earlier file, and somebody may have ended that access on purpose";
-  const command = shellCommand`qdfs provision ${source.path ?? "FILE"}`;
+  const command = shellCommand`qdfs provision ${source.path ?? "FILE"} ${flags}`;
   return [`${source.name} is not applied to ${someFields(fields)}, because ${why}. \`${command}\` applies it`];
 }

@@ -124,7 +124,7 @@ export async function planChanges(target: Administrator, run: Run): Promise<Plan
     warnings: [
       ...selected.warnings,
       ...allowed.warnings,
-      ...heldBackWarnings(run, [...opening, ...enabling]),
+      ...heldBackWarnings(store, run, [...opening, ...enabling]),
       ...warnings,
       ...usersPolicyWarnings(users, store.users),
       ...ofUsers.flatMap(patternWarnings),

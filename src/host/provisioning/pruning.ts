@@ -52,10 +52,10 @@ export function planPruning(
   const lead = (field: FieldName): string => `${declaration.source.name} no longer states ${shownPath(field)}, which`;
   const stays = (field: FieldName): string => {
     const reason = verdicts.get(field)?.reason;
-    return `${lead(field)} stays${reason === undefined ? "" : `, because ${reason}`}. ${howToEnd(field)}`;
+    return `${lead(field)} stays${reason === undefined ? "" : `, because ${reason}`}. ${howToEnd(field, store.flags)}`;
   };
   const isInForce = (field: FieldName): string =>
-    `${lead(field)} is still in force. ${howToEnd(field)}. To keep it without this note, state it again in any file`;
+    `${lead(field)} is still in force. ${howToEnd(field, store.flags)}. To keep it without this note, state it again in any file`;
   const disabled = endings.filter((entry) => fieldsOf(entry).has("enabled")).map(({ name }) => name);
   return {
     entries: [...endings, ...returning.entries],

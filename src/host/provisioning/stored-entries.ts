@@ -3,6 +3,7 @@ import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
+import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type Bucket, Buckets } from "../../frontends/buckets/buckets.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
@@ -28,6 +29,8 @@ export interface StoreState {
   readonly users: Users;
   readonly entries: readonly Entry[];
   readonly nowMs: number;
+  /** The flags with which a suggested command reaches this store. */
+  readonly flags: readonly string[];
   find(kind: string, name: string): Entry | undefined;
 }
 
@@ -35,7 +38,7 @@ export interface StoreState {
 export async function readStore(client: Client, runtime: Runtime, withUsers = true): Promise<StoreState> {
   const [buckets, users] = await Promise.all([readBuckets(client, runtime), withUsers ? readUsers(client, runtime) : NO_USERS]);
   const entries = [...[...buckets.values()].map(({ entry }) => entry), ...userEntries(users)];
-  return { buckets, users, entries, nowMs: client.timeMs(), find: indexOf(entries) };
+  return { buckets, users, entries, nowMs: client.timeMs(), flags: ownStoreFlags(client.map), find: indexOf(entries) };
 }
 
 /** All buckets, by name. @throws BucketError ServiceUnavailable */
