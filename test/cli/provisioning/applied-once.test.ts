@@ -56,7 +56,7 @@ test("without a record, a start opens no existing bucket and enables no key, but
   const reads = () => Promise.all([undefined, ANNA, BERT].map((key) => store.status(key, "GET", "/abc/a")));
 
   expect(await store.start(text, flags)).toMatch(
-    /not applied to buckets.abc.public, buckets.shared.policy and users.anna.enabled, .*`qdfs provision FILE`/,
+    /not applied to buckets.abc.public, buckets.shared.policy and users.anna.enabled, .*`qdfs provision FILE --supernode \S+`/,
   );
   expect(await store.start(text, flags)).toBe("");
   expect(await reads()).toEqual([403, 403, 200]);
