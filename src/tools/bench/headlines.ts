@@ -6,6 +6,7 @@ import { partName } from "./section.ts";
 /** The README shows these rows, whatever their result. */
 const HEADLINES = [
   { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB, 2)/ },
+  { section: "four-disks", where: "one server with four disks", rows: /^(put|get) 32 MiB/ },
   { section: "hdd", where: "one server on a modelled hard disk", rows: /^put 100 KiB, 32/ },
   { section: "recopy", where: "one server on modelled hard disks", rows: /^rebuild beside/ },
   { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)|^with TLS.*put/ },

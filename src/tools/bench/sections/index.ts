@@ -8,7 +8,7 @@ import { failover } from "./failover.ts";
 import { distance, grpc } from "./grpc.ts";
 import { history } from "./history.ts";
 import { jobs } from "./jobs.ts";
-import { layouts } from "./layouts.ts";
+import { fourDisks, layouts } from "./layouts.ts";
 import { memory } from "./memory.ts";
 import { migration } from "./migration.ts";
 import { mirror } from "./mirror.ts";
@@ -33,6 +33,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     distance,
     erasure,
     layouts,
+    "four-disks": fourDisks,
     recopy,
     rebuild,
     memory,

@@ -1,12 +1,14 @@
-/** The CPU time and the space that one server with several disks needs, for each way of storing objects, beside MinIO. */
+/** The speed, CPU time and space of one server with several disks, for each way of storing objects, beside MinIO. */
 import { mkdirSync } from "node:fs";
 import { formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { freePort } from "../../free-port.ts";
 import { BINARY } from "../../repository.ts";
+import { Comparison } from "../comparison.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { Figures } from "../figures.ts";
-import { applyLoad, putObjects } from "../load.ts";
+import { scheduleOf } from "../headlines.ts";
+import { applyLoad, prepare, putAndGet, putObjects } from "../load.ts";
 import { diskBytes, processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
 import { openS3, ROOT_KEY } from "../s3-client.ts";
@@ -48,6 +50,25 @@ export const layouts: Section<"seconds" | "mib"> = {
           figures.note(`${shape.disks} disks: ${row}`, name, value);
       }
     return [figures.table()];
+  },
+};
+
+/** Both stores have their default layout. */
+export const fourDisks: Section<"rounds" | "seconds"> = {
+  summary: "the speed of one server with four disks beside MinIO",
+  defaults: { rounds: 3, seconds: 1 },
+  programs: [MINIO],
+  async measure({ setupOf, cleanup, data }, settings) {
+    const [shape] = SERVERS;
+    const loads = putAndGet(32 * MIB, 2);
+    const sides = [
+      { ...(await startQdfs(setupOf("qdfs", BINARY, cleanup), shape, "three copies")), name: "qdfs" },
+      { ...(await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), shape.disks)), name: "MinIO" },
+    ];
+    for (const { client } of sides) await prepare(client, loads);
+    const comparison = new Comparison(data, scheduleOf("four-disks", settings));
+    await comparison.measure(sides, loads);
+    return [comparison.table()];
   },
 };
 
