@@ -27,7 +27,9 @@ test("the last SuperNode continues without those on the replaced disks", async (
   const repair = mock();
   spyOn(local, "localRepair").mockResolvedValue(repair);
   expect(await continueWithoutDisks(observe([3]), MACHINE, AGREED)).toContain("sn-3 continues without sn-1 and sn-2");
-  expect(repair.mock.calls).toEqual([[{ step: "continue-alone", lost: ["h:7001", "h:7002"], replaced: ["h:7101", "h:7102"] }]]);
+  expect(repair.mock.calls).toEqual([
+    [{ step: "continue-alone", lost: ["h:7001", "h:7002"], rejoining: [], replaced: ["h:7101", "h:7102"] }],
+  ]);
 });
 
 test.each([

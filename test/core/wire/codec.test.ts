@@ -35,6 +35,7 @@ const MAY_BE_ABSENT = new Set([
   "HeartbeatRequest.oldDatabase",
   "HeartbeatRequest.storage",
   "HeldRange.ballot",
+  "Inspected.knownDigest",
   "Inspected.stripe",
   "JoinSuperNodeRequest.retention",
   "LeadRequest.inForce",

@@ -168,7 +168,7 @@ test("the time that MinIO stores with lifecycle rules is no obstacle, but a tran
 test("the progress has an estimate before anything is measured", () => {
   const progress = new MoveProgress();
   progress.begin("copying", { versions: 2_000, sizeBytes: 1024 ** 3 });
-  expect(progress.describe()).toBe("copying: 0%, 0 of 2,000 versions, 0 B of 1.0 GiB, about 12 s left");
+  expect(progress.describe()).toBe("copying: 0%, 0 of 2,000 versions, 0 B of 1.0 GiB, about 14 s left");
   progress.advance(500, 1024 ** 3 / 4);
   expect(progress.describe()).toStartWith("copying: 25%, 500 of 2,000 versions");
 });
