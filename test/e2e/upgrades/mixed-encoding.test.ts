@@ -9,7 +9,8 @@ import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
 const FILES = 12;
 
 test.if(LONG)("DataNodes of 0.8.0 and current ones store one set of shards, with and without direct shards", async () => {
-  await using cluster = await startCluster({ nodes: 4 });
+  // Without --expect, partitions would move during the puts, and their former replicas would keep copies for another minute.
+  await using cluster = await startCluster({ nodes: 4, superFlags: ["--expect", "4"] });
   for (const server of [cluster.node(0), cluster.node(1)]) {
     await server.stop("SIGTERM");
     server.binary = releaseOf(RELEASE_0_8_0.commit);
