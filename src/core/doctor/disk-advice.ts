@@ -201,18 +201,16 @@ export const RECOVERY_WITHOUT_SPARE =
 /** After a loss, the owner of a list either replaces what is lost, or continues without it. */
 interface Choice {
   readonly replace: string;
-  readonly shrink: string;
+  /** It is missing if the command would be refused, as when the erasure code needs all disks. */
+  readonly shrink?: string;
 }
 
 export function lostDiskChoice(map: ObservedMap, number: NodeNumber): Choice {
+  const replace = replacement(nodeName(number), "only if its disk is lost, after you have mounted an empty one");
   // Only a running DataNode can report that it holds no shards, so repeating its drain would not help.
-  const isDrainStuck = map.storage && standingOf(nodeOf(map, number)) === Standing.DRAINING;
-  return {
-    replace: replacement(nodeName(number), "only if its disk is lost, after you have mounted an empty one"),
-    shrink: isDrainStuck
-      ? deadRemoval(number, "only if its disk is wiped or lost, and you have taken it off the list")
-      : drain(number, "if you have taken it off the list"),
-  };
+  if (map.storage && standingOf(nodeOf(map, number)) === Standing.DRAINING)
+    return { replace, shrink: deadRemoval(number, "only if its disk is wiped or lost, and you have taken it off the list") };
+  return canDrain(map, number) ? { replace, shrink: drain(number, "if you have taken it off the list") } : { replace };
 }
 
 export function lostMachineChoice(machine: string): Choice {

@@ -49,7 +49,7 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
     const [name, { grpc, vacated }] = [nameOf(number), nodeOf(map, number)];
     if (vacated && grpc === NO_ADDRESS) return [replacement(name, "finishes its replacement")];
     const { replace, shrink } = name === nodeName(number) ? lostDiskChoice(map, number) : lostMachineChoice(name);
-    return canShrink ? [replace, shrink] : [replace];
+    return canShrink && shrink !== undefined ? [replace, shrink] : [replace];
   });
   return [...new Set(hints), ...withoutSpareHints(observations)];
 }

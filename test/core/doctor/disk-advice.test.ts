@@ -75,6 +75,15 @@ test("under an erasure code, a drained disk that is gone is not drained again", 
   expect(lostDiskChoice({ ...map, nodes }, 1).shrink).toStartWith("qdfs drain dn-1 ");
 });
 
+test("the drain of a lost disk is offered only if the erasure code fits on the other disks", () => {
+  const choiceAmong = (nodes) => {
+    const { map } = observed({ listed: true }, { nodes });
+    return lostDiskChoice({ ...map, storage: { k: 2, m: 2, dropCopiesAfterMs: 0, holders: [] } }, 1);
+  };
+  expect(choiceAmong(4)).toEqual({ replace: expect.stringContaining("qdfs replace dn-1 ") });
+  expect(choiceAmong(5).shrink).toStartWith("qdfs drain dn-1 ");
+});
+
 test("a disk for room comes with its risk only if there is one copy", () => {
   const hasRisk = (world) => moreRoom(observed({ listed: true }, world).map)[0].includes("loss of any one disk");
   expect([SINGLE, { nodes: 3 }].map(hasRisk)).toEqual([true, false]);
