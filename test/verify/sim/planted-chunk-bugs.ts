@@ -47,7 +47,7 @@ export const CHUNK_BUGS: readonly UnitTestBug[] = [
     [
       "a repeated put is acknowledged although the chunk was deleted meanwhile",
       "const row = this.rowOf(wanted);",
-      "const row = held[0];",
+      "const row = this.rowOf(wanted) ?? { ...wanted, checksum, sizeBytes: 0 };",
     ],
     ["the second of two concurrent puts overwrites the first", "if (arriving !== undefined)", "if (false)"],
     ["any bytes may replace a damaged copy", "this.bad.has(chunk) && !this.bad.canReplace(chunk, checksum)", "false"],
