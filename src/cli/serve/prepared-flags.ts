@@ -25,6 +25,7 @@ export function requirePreparedFlags(directory: string | undefined, flags: Prote
   if (record?.state !== "copying" || record.isList || record.preparedProtection === undefined) return;
   const gap = findGap(record.preparedProtection, flags, clusterDir);
   if (gap === undefined) return;
+  // The move drops `preparedProtection` before it copies the first object, so this cluster has no object to lose.
   const undo = shellCommand`let MinIO serve, and prepare again with these settings after: rm -r ${clusterDir}`;
   const keep = `To keep the prepared content instead, make the move with the flags of the preparation, and then ${gap.later}`;
   const hint = gap.later === undefined ? undo : `${undo}\n  ${keep}`;
