@@ -1,7 +1,7 @@
 /**
  * Serves a file system to the kernel over the FUSE protocol, version 7.31 (linux/fuse.h has the structures). It reads and answers
- * one request at a time. Times, links, locks and extended attributes are left out: the kernel does without them, or handles them
- * itself.
+ * one request at a time. Links, locks and extended attributes are left out: the kernel does without them, or handles them
+ * itself. Times are whole seconds, as on SSHFS.
  */
 import { readSync, writeSync } from "node:fs";
 import { constants } from "node:os";
@@ -231,6 +231,7 @@ export class FuseServer {
   #change(entry: Entry, what: number): void {
     if ((what & Valid.SIZE) !== 0) this.#file().resize(this.#number(BODY + 16));
     if ((what & Valid.MODE) !== 0) entry.mode = this.#request.readUInt32LE(BODY + 68);
+    if ((what & Valid.MTIME) !== 0) entry.modifiedMs = 1000 * this.#number(BODY + 40);
     this.#putAttributes(entry);
   }
 

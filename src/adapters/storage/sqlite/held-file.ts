@@ -3,7 +3,7 @@
  * the number of the same file, or give a copy the same number, and their `fstat` may follow the path. There, a doubt is tested
  * by a write through the descriptor, which must change the modification time at the path.
  */
-import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, utimesSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { copyDurably, copyOpenFile } from "../files/file-copy.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
@@ -12,7 +12,9 @@ import type { Volume } from "../files/volume.ts";
 
 /** The coarsest modification times, those of FAT, advance within this time. */
 const TICK_MS_MAX = 2_100;
-const PROBE_PAUSES_MS = [0, 15, TICK_MS_MAX];
+/** The kernel's clock for file times advances within this time. */
+const FINE_TICK_MS = 15;
+const POLL_MS = 100;
 
 export class HeldFile {
   readonly path: string;
@@ -77,13 +79,13 @@ export class HeldFile {
   #failsProbe(): boolean {
     requireClaim(dirname(this.path));
     try {
-      if (showsWrite(this.#file, this.path, this.#firstByte)) return false;
+      if (showsWrite(this.#file, this.path, this.#kind, this.#firstByte)) return false;
     } catch (error) {
       if (["ESTALE", "ENOENT"].includes(systemCode(error))) return true;
       if (!isOutOfSpace(error)) throw error;
       return false; // a full copy-on-write volume takes no other write either
     }
-    this.#showsWrites = newFileShowsWrite(`${this.path}-probe`);
+    this.#showsWrites = newFileShowsWrite(`${this.path}-probe`, this.#kind);
     return this.#showsWrites;
   }
 
@@ -105,21 +107,37 @@ function rewriteFirstByte(file: number, known: number | undefined): void {
   if (known !== undefined || readSync(file, byte, 0, 1, 0) === 1) writeSync(file, byte, 0, 1, 0);
 }
 
-function showsWrite(file: number, path: string, firstByte: number | undefined): boolean {
-  rewriteFirstByte(file, firstByte); // after a write, the times do not come from a cache
-  const beforeMs = statSync(path).mtimeMs;
-  return PROBE_PAUSES_MS.some((pauseMs) => {
+function showsWrite(file: number, path: string, kind: Volume["kind"], firstByte: number | undefined): boolean {
+  const timeAfterWrite = (pauseMs = 0): number => {
     Bun.sleepSync(pauseMs);
-    rewriteFirstByte(file, firstByte);
-    return statSync(path).mtimeMs !== beforeMs;
-  });
+    rewriteFirstByte(file, firstByte); // after a write, the times do not come from a cache
+    return statSync(path).mtimeMs;
+  };
+  const firstMs = timeAfterWrite();
+  if (timeAfterWrite() !== firstMs || timeAfterWrite(FINE_TICK_MS) !== firstMs) return true;
+  // Waiting for the next second would block the server. But an SMB server no longer updates a time that was set.
+  const beforeMs = kind === "fuse" ? backdate(path, firstMs) : firstMs;
+  if (timeAfterWrite() !== beforeMs) return true;
+  for (let waitedMs = 0; waitedMs < TICK_MS_MAX; waitedMs += POLL_MS) if (timeAfterWrite(POLL_MS) !== beforeMs) return true;
+  return false;
+}
+
+/** Sets the modification time back to an even second, which every volume can store. Returns the time that the file has then. */
+function backdate(path: string, modifiedMs: number): number {
+  const seconds = 2 * Math.floor((modifiedMs - TICK_MS_MAX) / 2_000);
+  try {
+    utimesSync(path, seconds, seconds);
+  } catch (error) {
+    if (systemCode(error) === "") throw error;
+  }
+  return statSync(path).mtimeMs;
 }
 
 /** Some volumes update the times of an open file only once, or never. A failed probe means nothing there. */
-function newFileShowsWrite(path: string): boolean {
+function newFileShowsWrite(path: string, kind: Volume["kind"]): boolean {
   const file = openSync(path, "w+");
   try {
-    return showsWrite(file, path, 0) && showsWrite(file, path, 0);
+    return showsWrite(file, path, kind, 0) && showsWrite(file, path, kind, 0);
   } finally {
     closeSync(file);
     rmSync(path, { force: true });
