@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readIdentity } from "../../../src/adapters/storage/files/identity.ts";
+import { RECOVERY_WITHOUT_SPARE } from "../../../src/core/doctor/disk-advice.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { KnownStore } from "./store.ts";
@@ -21,7 +22,9 @@ test.if(LONG).each([
   expect(await store.start()).toBeUndefined();
   const { text } = await store.run("doctor");
   expect(text).toContain(`qdfs replace ${name}`);
-  expect(text).not.toMatch(/--recover-from|--accept-loss|cannot be read/);
+  // The alternative for an owner without a spare disk has the flag --accept-loss, but loses nothing, and says so.
+  expect(text).toContain(RECOVERY_WITHOUT_SPARE);
+  expect(text.replace(RECOVERY_WITHOUT_SPARE, "")).not.toMatch(/--recover-from|--accept-loss|cannot be read/);
   await store.stop();
 
   rmSync(join(store.disks[0], emptied), { recursive: true });
