@@ -60,7 +60,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "new-disk",
     "alone",
   ];
-  // backup-guide.test.ts runs these, and test/install/install.test.ts the one for the package.
+  // backup-guide.test.ts and monthly-backups.test.ts run these, and test/install/install.test.ts the one for the package.
   const backups = [
     "first-backup",
     "next-backup",
@@ -70,7 +70,11 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "restore-part",
     "scheduled",
     "packaged-backup",
+    "exclude",
+    "unexclude",
     "check-backup",
+    "monthly",
+    "new-key",
   ];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
   expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
