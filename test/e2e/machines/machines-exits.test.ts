@@ -47,7 +47,8 @@ test.if(WITH_MACHINES)(
       const maps = ["data1", "data2"].map((disk) => join(machine.disks, disk, "super/map.db")).filter(existsSync);
       expect(maps).toHaveLength(1);
       rmSync(`${maps[0]}-wal`, { force: true });
-      writeFileSync(maps[0], "damaged".repeat(1_000));
+      // With an intact copy, a SuperNode would restore its map by itself.
+      for (const file of [maps[0], join(maps[0], "../map.copy")]) writeFileSync(file, "damaged".repeat(1_000));
     }
     for (const machine of network.machines) machine.start(args);
     await untilSuggested(node2, "qdfs recover --only-supernodes");
