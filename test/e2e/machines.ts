@@ -206,11 +206,12 @@ export class TestMachine {
    * Kills all of the machine's processes at once, and gives it a new boot ID. Unlike a power cut, this loses no unflushed data.
    */
   async crash(): Promise<void> {
-    for (let pids = this.pids(); pids.length > 0; pids = this.pids()) {
+    // A server that was just started may not have entered the machine's namespaces yet.
+    const isRunning = () => this.#server?.exitCode === null && this.#server.signalCode === null;
+    for (let pids = this.pids(); pids.length > 0 || isRunning(); pids = this.pids()) {
       for (const pid of pids) killIfRunning(pid);
       await Bun.sleep(10);
     }
-    await this.#server?.exited;
     writeFileSync(join(this.#home, "boot_id"), `${randomUUID()}\n`, { flag: "r+" });
   }
 
