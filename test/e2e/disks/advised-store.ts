@@ -77,6 +77,8 @@ export class AdvisedStore implements AsyncDisposable {
 
   async type(line: string): Promise<void> {
     const command = line.split("   # ")[0].replaceAll(/(?<= )[A-Z_]+\d?\b/g, (word) => this.words[word] ?? word);
+    // The owner has mounted the new disks. A relative path that does not exist would be refused as a mistyped word.
+    for (const disk of command.match(/NEW_DIR\d?/g) ?? []) await this.shell(`mkdir -p ${disk}`);
     if (/^qdfs (server|up) /.test(command)) await this.restart([command]);
     else if (command.startsWith("qdfs datanode ")) await this.start(command);
     else await this.shell(command);
