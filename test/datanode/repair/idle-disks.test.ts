@@ -86,6 +86,7 @@ const WITHOUT_DISK = [
   "shardUsage",
   "copyBytes",
   "cursor",
+  "damage",
   "maintain",
   "shrink",
   "changesAfter",
