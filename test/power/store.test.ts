@@ -1,5 +1,5 @@
 /** The stores of the servers lose power at many moments. They keep what was acknowledged, and nothing is half written. */
-import { expect, spyOn, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
@@ -263,8 +263,11 @@ function catalogueLife(seed: number): Life {
     },
     check(data, acknowledged) {
       mkdirSync(data, { recursive: true });
-      const store = SqliteCatalogueStore.open(join(data, "catalogue.db"));
+      // A damaged catalogue is replaced with an empty one, which would pass the other checks.
+      const onDamage = mock();
+      const store = SqliteCatalogueStore.open(join(data, "catalogue.db"), undefined, onDamage);
       try {
+        must(acknowledged < 0 || onDamage.mock.calls.length === 0, `the catalogue was damaged: ${onDamage.mock.calls}`);
         const through = store.cursor("disk");
         must(through <= Math.max(0, acknowledged) + 1, `step ${through} is there already`);
         const { entries } = store.list(queryOf({ recursive: true, limit: 10 * FILES }));
@@ -304,7 +307,6 @@ const LOSSES = [
 for (const [file, loss, life] of LONG ? LOSSES : LOSSES.slice(0, 1)) {
   test.skipIf(!canLosePower)(`the test detects a loss when flushes of ${file.source} do nothing`, async () => {
     const losses: string[] = [];
-    // With some seeds, only a catalogue is damaged that is filled again.
     for (const seed of [1, 2, 3, 4]) {
       await using disks = new PowerDisks();
       disks.flushes(file, "lies");
