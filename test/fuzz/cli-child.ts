@@ -13,6 +13,7 @@ const OUTSIDE = [
   "datanode/serve.ts",
   "adapters/transport/http/health-check.ts",
   "frontends/console/serve.ts",
+  "cli/serve/other-servers.ts",
   "cli/mount/run-mount.ts",
   "cli/mount/background.ts",
 ];
