@@ -1,5 +1,6 @@
 /** Who sets the weights in the map, and when. */
 import { expect, test } from "bun:test";
+import { setWeights } from "../../src/cli/administration/set-weights.ts";
 import { weightOfSize } from "../../src/core/cluster/capacity/weights.ts";
 import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { heartbeat, refusal, ScriptedCluster } from "./scripted-cluster.ts";
@@ -34,4 +35,25 @@ test("weights change only on request, survive restarts, and follow the size of a
   await set(false, false);
   await cluster.join(cluster.node(1), { weight: 7 });
   expect(weights(cluster)).toEqual([7, 1, 1, 1]);
+});
+
+test("`qdfs weights size` plans again if a disk joins after its plan, and has not reported its size yet", async () => {
+  const cluster = await ScriptedCluster.of(3);
+  await report(cluster, [100, 200, 300]);
+  const dryRuns = [];
+  const client = {
+    refreshMap: async () => cluster.superNode.map,
+    map: cluster.superNode.map,
+    status: (request) => cluster.until(cluster.superNode.status(request)),
+    async setWeights(request) {
+      dryRuns.push(request.dryRun);
+      if (dryRuns.length === 2) await cluster.join(cluster.addNode());
+      if (dryRuns.length === 3) await report(cluster, [100, 200, 300, 300]);
+      return await cluster.until(cluster.superNode.setWeights(request));
+    },
+  };
+  const { nodes } = await setWeights(client, { warning() {} }, { bySize: true, dryRun: false }, { onlyWarn: false });
+  expect(dryRuns).toEqual([true, false, true, false]);
+  expect([cluster.superNode.map.weightsBySize, nodes.length]).toEqual([true, 4]);
+  expect(weights(cluster)).toEqual(nodes.map(({ weight }) => weight));
 });

@@ -1,23 +1,13 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { Command, Option } from "clipanion";
-import { retry } from "../../../core/base/concurrency/retry.ts";
-import { codeOf, Exit } from "../../../core/base/errors.ts";
+import { Exit } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
-import { withWeights } from "../../../core/cluster/capacity/weights.ts";
-import { HEARTBEAT_MS } from "../../../core/limits.ts";
-import type { ClusterMap, NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
-import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
+import type { NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
+import { ignoreSpaceFlag } from "../../administration/room-check.ts";
+import { setWeights } from "../../administration/set-weights.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import { type Output, table } from "../../output/output.ts";
-
-/** The SuperNode learns the size of a disk with its first heartbeat, which may come shortly after the server is ready. */
-const UNTIL_SIZES_ARE_KNOWN = {
-  limit: 8,
-  on: (error: unknown): boolean => codeOf(error) === "CLUSTER_WAITING" || codeOf(error) === "CLUSTER_UNREACHABLE",
-  between: (): Promise<void> => sleep(HEARTBEAT_MS),
-};
 
 export class WeightsCommand extends ClientCommand {
   static override paths = [["weights"]];
@@ -50,13 +40,9 @@ export class WeightsCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { rule, dryRun } = this;
     const bySize = isBySize(rule);
-    const reply = await this.withClient(async (client) => {
-      const plan = await retry(UNTIL_SIZES_ARE_KNOWN, () => client.setWeights({ bySize, dryRun: true }));
-      const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
-      const change = (map: ClusterMap): ClusterMap => withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
-      await checkRoom(client, output, change, { onlyWarn: this.ignoreSpace });
-      return dryRun ? plan : await client.setWeights({ bySize, dryRun });
-    });
+    const reply = await this.withClient((client) =>
+      setWeights(client, output, { bySize, dryRun }, { onlyWarn: this.ignoreSpace }),
+    );
     const nodes = reply.nodes.map((row) => ({ ...row, node: nodeName(row.node) }));
     output.row({ ...reply, nodes, limiting: nodeName(reply.limiting), rule, dryRun }, formatWeights(reply, dryRun));
     return Exit.DONE;
