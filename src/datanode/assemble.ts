@@ -46,6 +46,7 @@ import { PartitionMigration } from "./migration/partition-migration.ts";
 import { UnownedDataSweep } from "./migration/unowned-data-sweep.ts";
 import { NodeMetrics } from "./node-metrics.ts";
 import { Repairs } from "./repair/repairs.ts";
+import { SalvageCatchUp } from "./repair/salvage-catch-up.ts";
 import { ChangeLog } from "./replica/change-log.ts";
 import { Replica } from "./replica/replica.ts";
 import { Witness } from "./replica/witness.ts";
@@ -225,8 +226,10 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
   if (node.joined.number !== 0) node.coordinator.buckets.readers.note();
   const maintenance = new Maintenance(node);
   const changes = new ChangeLog(runtime, store, replica, diskId, maps, () => node.ownHealth.report());
+  const salvageCatchUp = new SalvageCatchUp({ ...node, catchUp: repairs.catchUp });
   const dispatcher = new Dispatcher({
     ...node,
+    salvageCatchUp,
     changes,
     blockReads: new BlockReads(node.stripes.bulk, node.files),
     heardOf: (other) => witness.about(other),
@@ -238,6 +241,7 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
     maintenance,
     changes,
     dispatcher,
+    salvageCatchUp,
     unconfirmedRestore: new UnconfirmedRestore(node),
     housekeeping: new Housekeeping(node),
     metrics: new NodeMetrics({ ...node, dispatcher }),

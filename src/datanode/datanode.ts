@@ -120,6 +120,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   /** Starts heartbeats, housekeeping and catching up. */
   start(): void {
+    this.#parts.salvageCatchUp.run().catch(this.#parts.onFatal);
     this.chunks.bad.resume();
     this.#parts.housekeeping.start();
     this.#parts.unconfirmedRestore.startCollectors(); // its alarm belongs in the first heartbeat

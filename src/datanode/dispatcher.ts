@@ -47,6 +47,7 @@ import type { Backfill } from "./migration/backfill.ts";
 import type { InventoryService } from "./migration/inventory-service.ts";
 import type { PartitionMigration } from "./migration/partition-migration.ts";
 import type { Repairs } from "./repair/repairs.ts";
+import type { SalvageCatchUp } from "./repair/salvage-catch-up.ts";
 import type { ChangeLog } from "./replica/change-log.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Replica } from "./replica/replica.ts";
@@ -77,6 +78,7 @@ export interface DispatcherParts {
   readonly migration: PartitionMigration;
   readonly mapRefresh: MapRefresh;
   readonly repairs: Repairs;
+  readonly salvageCatchUp: SalvageCatchUp;
   readonly garbage: GarbageCollector;
   readonly load: LoadMeter;
   /** Counts only the reads and changes that do not come from DataNodes. */
@@ -193,6 +195,8 @@ export class Dispatcher {
   #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, caller?: Caller): void {
     if (this.#parts.alarms.isRaised("refused", ""))
       throw new QdfsError("SHUTTING_DOWN", `${nodeName(this.#parts.maps.self)} is stopping, because its disk is refused`);
+    const refusal = caller?.node === 0 && field !== "map" && this.#parts.salvageCatchUp.refusal;
+    if (refusal) throw refusal;
     const fields: RequestBody = body;
     const asked = field === undefined ? undefined : fields[field];
     if (field === undefined || !asked) throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");

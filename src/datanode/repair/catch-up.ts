@@ -92,6 +92,10 @@ export class CatchUp {
     return sum;
   }
 
+  get isStopped(): boolean {
+    return this.#worker.isStopped;
+  }
+
   /** Whether the last run with that peer failed: the connection seemed to be up, but was not. */
   hasFailed(peer: NodeNumber): boolean {
     return this.#failed.has(peer);
