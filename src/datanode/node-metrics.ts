@@ -19,6 +19,7 @@ import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
 import type { NodeReport } from "./membership/heartbeats.ts";
 import type { Peers } from "./membership/peers.ts";
+import type { UnownedDataSweep } from "./migration/unowned-data-sweep.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { Stripes } from "./stripes/stripes.ts";
@@ -31,6 +32,7 @@ export interface NodeMetricsParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly repairs: Repairs;
+  readonly unownedData: UnownedDataSweep;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
   readonly version: string;
@@ -142,6 +144,7 @@ export class NodeMetrics {
       health: this.#parts.ownHealth.report(),
       copyBytes: this.#parts.store.copyBytes(),
       ...usedSpaceOf(store.usage().bytes, fileSystem),
+      leftoverPartitions: this.#parts.unownedData.leftoverPartitions,
       fileSystem,
       badCopiesFound: this.#parts.copyFaults.foundCount,
       olderCopiesFound: this.#parts.copyFaults.olderCount,

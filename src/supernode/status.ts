@@ -228,6 +228,7 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       catchingUp: heartbeat?.catchingUp ?? 0,
       usedBytes: heartbeat?.usedBytes ?? 0,
       savedBytes: heartbeat?.savedBytes,
+      leftoverPartitions: heartbeat?.leftoverPartitions,
       fileSystem: heartbeat?.fileSystem,
       badCopiesFound: heartbeat?.badCopiesFound ?? 0,
       olderCopiesFound: heartbeat?.olderCopiesFound ?? 0,

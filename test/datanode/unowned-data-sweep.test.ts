@@ -2,9 +2,11 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { LEFT_PARTITION_MS } from "../../src/core/limits.ts";
+import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-sweep.ts";
 import { NODE_MAP } from "../adapters/conformance/node-writes.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
 
 /** Adopts a map every 0.4 waiting periods, in which these files belong elsewhere. Returns in which step each was dropped. */
 function droppedInSteps(full: boolean, steps: readonly (readonly string[])[]): Record<string, number> {
@@ -53,4 +55,18 @@ test("a full DataNode drops data during the rebalancing, but keeps each partitio
 
 test("the waiting period begins again for a partition that has come back and left again", () => {
   expect(droppedInSteps(true, [["/a", "/b"], [], ["/a"]])).toEqual({ "/a": 4 });
+});
+
+test("DataNodes report the partitions that have moved away until they drop them", async () => {
+  const cluster = new MemoryCluster({ nodes: 4, n: 3, w: 2, r: 2 });
+  const nodesAfter = async (waitMs: number) => {
+    cluster.runtime.advance(waitMs);
+    return (await cluster.until(cluster.superNode.status({ eventual: true }))).nodes;
+  };
+  const leftovers = (nodes) => nodes.map(({ leftoverPartitions }) => leftoverPartitions);
+  const before = await nodesAfter(1.5 * LEFT_PARTITION_MS);
+  expect(leftovers(before)).toEqual([0, 0, 0, 0]);
+  await cluster.until(cluster.superNode.leave({ node: 4, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+  expect(leftovers(await nodesAfter(0.5 * LEFT_PARTITION_MS))).toEqual([0, 0, 0, before[3].partitions]);
+  expect(leftovers(await nodesAfter(LEFT_PARTITION_MS))).toEqual([0, 0, 0, 0]);
 });

@@ -156,6 +156,19 @@ test("data that a cancelled drain has not deleted yet needs no room when it move
   expect(shortagesOf(map, map, (await status()).nodes.with(7, before[7]))).toEqual([]);
 });
 
+test("a machine can be retired before the others have deleted the data that has moved to its successor", async () => {
+  const { cluster, add, held, settle, status } = await machines(3, 0.75);
+  for (const node of cluster.nodes) {
+    const [usage, heldBefore] = [node.report(), held(node.number)];
+    node.report = () => ({ ...usage, leftoverPartitions: heldBefore - held(node.number) });
+  }
+  for (let disk = 0; disk < 2; disk++) await add("machine4");
+  settle();
+  const [{ map }, { nodes }] = [cluster.superNode, await status()];
+  expect(shortagesOf(map, draining(map, 5, 6), nodes)).toEqual([]);
+  expect(shortagesOf(map, draining(map, 1, 5, 6), nodes).map(({ node }) => node)).toEqual([2]);
+});
+
 test("a change that fits says beforehand if it will purge, and a replacement says how large its disk must be", async () => {
   const { cluster, held, status } = await machines(3, 0.5);
   const reported = await status();

@@ -1943,6 +1943,8 @@ export interface HeartbeatRequest {
   readonly savedBytes?: number;
   /** absent: unknown */
   readonly fileSystem?: FileSystemUse | null;
+  /** how many partitions have moved away, but are still counted in used_bytes */
+  readonly leftoverPartitions?: number;
   readonly capacityBytes: number;
   readonly freeBytes: number;
   /** it refuses chunks, because too few inodes are free */
@@ -2406,6 +2408,8 @@ export interface NodeStatus {
   readonly savedBytes?: number;
   /** as in HeartbeatRequest */
   readonly fileSystem?: FileSystemUse | null;
+  /** as in HeartbeatRequest */
+  readonly leftoverPartitions?: number;
   /** partitions that it is a replica of */
   readonly partitions: number;
   /** since its process started */

@@ -44,6 +44,8 @@ export class UnownedDataSweep {
   #withoutChunks: Set<number> | undefined;
   /** For each partition of which this node is not a replica, the time from which its data may be dropped. */
   readonly #dueMs = new Map<number, number>();
+  /** Partitions whose data this node holds completely: as a replica that has finished joining, or until a sweep begins. */
+  readonly #complete = new Set<number>();
   #isScheduled = false;
 
   constructor(parts: UnownedDataSweepParts) {
@@ -128,11 +130,18 @@ export class UnownedDataSweep {
     return chunks;
   }
 
+  /** How many partitions have moved away but still take space here. It is too low during a sweep and after a restart. */
+  get leftoverPartitions(): number {
+    return this.#complete.intersection(this.#dueMs).size;
+  }
+
   /** Schedules a sweep. Call this at the start, and after every adoption of a map. */
   later(): void {
     const { maps, runtime } = this.#parts;
     const dueMs = runtime.clock.monotonicMs() + LEFT_PARTITION_MS;
-    for (const partition of maps.map.partitions.keys()) {
+    for (const [partition, configuration] of maps.map.partitions.entries()) {
+      if (configuration.sets[0]?.nodes.includes(maps.self)) this.#complete.add(partition);
+      else if (isReplica(configuration, maps.self)) this.#complete.delete(partition);
       if (maps.numberOfPartition(partition) !== undefined) this.#dueMs.delete(partition);
       else if (!this.#dueMs.has(partition)) this.#dueMs.set(partition, dueMs);
     }
@@ -155,6 +164,7 @@ export class UnownedDataSweep {
     const left = (partition: number): boolean =>
       maps.numberOfPartition(partition) === undefined && (this.#dueMs.get(partition) ?? Number.POSITIVE_INFINITY) <= nowMs;
     if (![...maps.map.partitions.keys()].some(left)) return;
+    for (const partition of this.#complete) if (left(partition)) this.#complete.delete(partition);
     const isLeftFile = (path: Path): boolean => left(partitionOf(maps.map, path));
     const mayDrop = (path: Path): boolean => isLeftFile(path) && this.#hasOwnRecord(path);
     const isLeftChunk = ({ chunk }: OwnedChunk): boolean => left(chunkPartitionOf(maps.map, chunk));

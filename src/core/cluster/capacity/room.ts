@@ -30,7 +30,7 @@ import { fileSystemOf } from "./total-space.ts";
 
 export type DiskReport = Pick<
   NodeStatus,
-  "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "shardBytes" | "savedBytes" | "fileSystem"
+  "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "shardBytes" | "savedBytes" | "fileSystem" | "leftoverPartitions"
 >;
 
 /** A DataNode that cannot take its share. */
@@ -154,10 +154,20 @@ function heldBytesOf(report: DiskReport): number {
   return logicalBytesOf(report) - (report.shardBytes ?? 0);
 }
 
-/** The average size of one replica of a partition, and of its shards at one position. */
-function unitSizes(map: ClusterMap, reports: readonly DiskReport[]): Readonly<Record<"partitionBytes" | "placeBytes", number>> {
+/**
+ * The average size of one replica of a partition, and of its shards at one position. Data that is left from earlier moves is
+ * gone in the end. It still counts for a peak, because further moves postpone its deletion.
+ */
+function unitSizes(
+  map: ClusterMap,
+  reports: readonly DiskReport[],
+  at: "peak" | "end" = "end",
+): Readonly<Record<"partitionBytes" | "placeBytes", number>> {
   const known = reporting(map, reports);
-  const held = new Map(known.map((report) => [report.node.number, heldBytesOf(report)]));
+  const replicas = counter(map.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
+  const ownShare = (report: DiskReport): number =>
+    at === "end" && report.leftoverPartitions ? replicas(report) / (replicas(report) + report.leftoverPartitions) : 1;
+  const held = new Map(known.map((report) => [report.node.number, heldBytesOf(report) * ownShare(report)]));
   const places = sumBy(known, counter(map.storage?.holders ?? []));
   return {
     partitionBytes: averagePartitionBytes(map, (node) => held.get(node)),
@@ -167,7 +177,7 @@ function unitSizes(map: ClusterMap, reports: readonly DiskReport[]): Readonly<Re
 
 /** What the moves add that bring the data of `map` to where `target` places it. */
 function growthByMoves(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[], at: "peak" | "end"): Growth {
-  const { partitionBytes, placeBytes } = unitSizes(map, reports);
+  const { partitionBytes, placeBytes } = unitSizes(map, reports, at);
   const ended = withChangesEnded(target);
   const moves = movesOf(ended);
   const arriving = counter(moves.flatMap(({ to }) => to.nodes));

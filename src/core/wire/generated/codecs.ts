@@ -3665,7 +3665,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3676,6 +3676,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 40: m.usedBytes = r.uint64(); break;
       case 880: m.savedBytes = r.uint64(); break;
       case 890: m.fileSystem = m.fileSystem == null && !r.merges ? readFileSystemUse(r, r.enter()) : r.merged(tag, m.fileSystem, readFileSystemUse); break;
+      case 896: m.leftoverPartitions = r.uint32(); break;
       case 48: m.capacityBytes = r.uint64(); break;
       case 56: m.freeBytes = r.uint64(); break;
       case 760: m.lacksInodes = r.bool(); break;
@@ -3757,6 +3758,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
   if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
+  if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0, overdueMs: 0 };
@@ -4437,7 +4439,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4451,6 +4453,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 64: m.usedBytes = r.uint64(); break;
       case 880: m.savedBytes = r.uint64(); break;
       case 890: m.fileSystem = m.fileSystem == null && !r.merges ? readFileSystemUse(r, r.enter()) : r.merged(tag, m.fileSystem, readFileSystemUse); break;
+      case 896: m.leftoverPartitions = r.uint32(); break;
       case 72: m.partitions = r.uint32(); break;
       case 160: m.badCopiesFound = r.uint64(); break;
       case 168: m.badCopiesRepaired = r.uint64(); break;
@@ -4505,6 +4508,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.olderCopiesFound != null) w.uint32(776).uint64(m.olderCopiesFound);
   if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
+  if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
