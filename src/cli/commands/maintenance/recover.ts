@@ -154,7 +154,7 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], map: ClusterMap
     losing === 0
       ? plan.onlySuperNodes
         ? "All DataNodes are kept"
-        : "The survivors have every acknowledged write"
+        : "The survivors have every acknowledged write, except what damage to their own disks has destroyed"
       : `${writes} writes and deletes that had not reached the survivors may be lost, in ${some(losing)}`,
     ...(losingShards > 0 ? [`Erasure-coded files are lost if they have a chunk in ${some(losingShards)}`] : []),
     ...(quorum.n < policy.n ? [`Each file then has ${formatCopies(quorum.n)} instead of ${policy.n}`] : []),
