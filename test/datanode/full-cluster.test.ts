@@ -34,6 +34,37 @@ test.each([[[1, 2, 3]], [[1, 3]]])("with the DataNodes %j full, nothing is writt
   expect(cluster.fatal).toEqual([]);
 });
 
+/** Two disks refuse new data, but the map does not say so, as before the next heartbeat. The third replica accepts writes. */
+async function justFilled() {
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  await cluster.until(client.put("/file", new Uint8Array(10)));
+  for (const number of [1, 3]) cluster.disk(number).files.bytesMax = 1;
+  cluster.crashSuperNode();
+  cluster.runtime.advance(5_000);
+  return { cluster, client };
+}
+
+test("a resumable put fails with STORAGE_FULL if the disks have only just filled, and succeeds once there is room", async () => {
+  const { cluster, client } = await justFilled();
+  const large = new Uint8Array(20_000).fill(1);
+  const put = () => client.put("/file", large, { resumeKey: "source" });
+  const error = await cluster.until(put().catch((thrown) => thrown));
+  expect([error.code, error.details.full]).toEqual(["STORAGE_FULL", ["dn-1", "dn-3"]]);
+
+  for (const number of [1, 3]) cluster.disk(number).files.bytesMax = 2 ** 40;
+  cluster.runtime.advance(5_000);
+  expect((await cluster.until(client.read("/file"))).bytes).toHaveLength(10);
+  expect(await cluster.until(put())).toMatchObject({ version: 2 });
+  expect((await cluster.until(client.read("/file"))).bytes).toEqual(large);
+});
+
+test("the outcome stays unknown if one replica has accepted the file itself", async () => {
+  const { cluster, client } = await justFilled();
+  const error = await cluster.until(client.put("/file", new Uint8Array(11)).catch((thrown) => thrown));
+  expect(error.code).toBe("OUTCOME_UNKNOWN");
+});
+
 test("a small write succeeds right after the disks have been enlarged", async () => {
   const cluster = new MemoryCluster();
   const client = await cluster.client();

@@ -46,6 +46,11 @@ export interface Mutation {
   readonly path: Path;
   /** The caller can store the content again, so a chunk that all its stores lack is not waited for. */
   readonly canResend?: boolean | undefined;
+  /**
+   * The change only prepares the user's operation, and is harmless if it takes effect after it was given up. The error then
+   * names the cause instead of OUTCOME_UNKNOWN, because the user's file is certainly unchanged.
+   */
+  readonly isPreparatory?: boolean;
   readonly change: Pick<
     Mutate,
     | "put"
@@ -119,7 +124,7 @@ export type Fence = (path: Path) => Promise<readonly string[]> | undefined;
 
 /**
  * @throws QdfsError ALREADY_EXISTS, VERSION_DIFFERS, NOT_FOUND: refused, never applied; OUTCOME_UNKNOWN. Any other code means
- * that nothing was done and nothing will be.
+ * that nothing was done and nothing will be, unless the change `isPreparatory`.
  */
 export function mutate(ports: MutatePorts, mutation: Mutation): Promise<MutationDone> {
   const { guard, holder, warnings } = ports;
@@ -396,8 +401,8 @@ class Mutating {
 
   /** The error for an operation that we give up: a definite failure if nothing was done, otherwise OUTCOME_UNKNOWN. */
   #ended(code: ErrorCode, why: string): QdfsError {
-    const { path } = this.#mutation;
-    if (!this.#attempts.nothingDone) return this.#unknown(why);
+    const { path, isPreparatory } = this.#mutation;
+    if (!this.#attempts.nothingDone && !isPreparatory) return this.#unknown(why);
     if (code === "INTERRUPTED" || this.#causes.size === 0) return new QdfsError(code, `${path}: ${why}; nothing was done`);
     if (this.#failure !== undefined) return new QdfsError(this.#failure.code, this.#failure.message, this.#failure.details);
     return this.#tally().unavailable(`write of ${path}`);

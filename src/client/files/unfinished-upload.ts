@@ -73,6 +73,7 @@ export async function beginUpload(
     path: register,
     change: { put: { version, content } },
     precondition,
+    isPreparatory: true,
     ack: 0,
     budgetMs: ports.holder.budgetMs,
   });
