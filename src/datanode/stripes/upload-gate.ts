@@ -38,8 +38,9 @@ export class UploadGate {
     const { map, self } = this.#parts.maps;
     const { survey, waitsFor } = this.#parts.keeper;
     if (!map.storage || !survey?.waitingBytes || !codeFreesSpace(map, self)) return undefined;
-    if (survey.droppingBytes > 0 && map.storage.dropCopiesAfterMs > 0)
-      return formatComingSpace(map.storage, "the copies of encoded files");
+    // A node that has yet to encode its first chunk names the waiting period too, because encoding alone frees nothing.
+    if (map.storage.dropCopiesAfterMs > 0 && (survey.droppingBytes > 0 || waitsFor === ""))
+      return formatComingSpace(map.storage, "once a file is encoded, its copies");
     return waitsFor === ""
       ? "space is coming: large files are being encoded, and `qdfs storage` shows the progress"
       : "encoding would free space, and `qdfs storage` shows what it waits for";

@@ -68,6 +68,15 @@ test("a full store encodes its way out, keeps every copy for the waiting period,
   expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
 });
 
+test.each([2 * CHUNK_BYTES, 100])("a refused put of %d bytes names the waiting period before any encoding", async (sizeBytes) => {
+  await startFull();
+  await setCode(3_600_000);
+  cluster.runtime.advance(1_000);
+  const { message } = await refusalOf(sizeBytes);
+  expect(shards()).toBe(0);
+  expect(message).toMatch(/space is coming: .* within 1 h.*`qdfs storage set 4\+2 --drop-copies-after 0s`/);
+});
+
 test.each([80 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes waits for encoding", async (sizeBytes) => {
   await startFull();
   await setCode(0);
@@ -86,10 +95,10 @@ test("a refused put can be resumed as soon as the disks take new puts, although 
   expect((await resume()).path).toBe("/resumed");
 });
 
-test("a holder without any room leaves no shards on the other disks, and is named", async () => {
+test.each([0, 60_000])("a holder without any room leaves no shards elsewhere, and is named (%d ms)", async (waitMs) => {
   await startFull();
   leaveFree(ENCODING_FREE_BYTES_MIN, disks().slice(0, 1));
-  await setCode(0);
+  await setCode(waitMs);
   cluster.runtime.advance(10_000);
   expect(shards()).toBe(0);
   expect((await storage()).waitsFor).toEqual(["dn-1 has no room for more shards"]);

@@ -50,7 +50,8 @@ test.if(LONG)(
     }
     const adviceIn = (text: string) => /space is coming: .* run `qdfs (.*?)`/.exec(text)?.[1];
     expect(adviceIn(shown)).toBeString();
-    expect(adviceIn(await fill())).toBe(adviceIn(shown));
+    const refusal = await fill();
+    expect(adviceIn(refusal), refusal).toBe(adviceIn(shown));
 
     await cluster.ok(adviceIn(shown).split(" "));
     expect(await fill()).toBe("");
