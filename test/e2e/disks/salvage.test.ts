@@ -23,6 +23,8 @@ async function salvage(...args: string[]) {
 
 async function fill({ s3 }): Promise<void> {
   for (const [Key, Body] of BODIES) await s3.putObject({ Bucket, Key, Body });
+  // The salvage takes the names of recent objects from a catalogue, which lags behind the writes until a listing waits for it.
+  expect((await s3.listObjectsV2({ Bucket })).KeyCount).toBe(BODIES.size);
 }
 
 /** Zeroes page 1, and the pages that have these bytes. */
@@ -101,11 +103,11 @@ test.if(LONG)("two damaged disks are salvaged with --accept-loss, and complete e
     await fill(server);
   }
   damage(first, BODIES.get("key-11"));
-  damage(second, BODIES.get("key-31"));
+  damage(second, BODIES.get("key-31"), BODIES.get("key-39"));
   expect(await salvage(second)).toMatchObject({ exit: 4, stderr: expect.stringContaining("qdfs replace dn-") });
-  const flags = ["--accept-loss", "--accept-lost-settings", "--supernode-dir", first];
-  expect((await salvage(first, ...flags)).lost).toContain("key-11");
-  expect((await salvage(second, ...flags)).lost).toContain("key-31");
+  const flags = ["--accept-loss", "--accept-lost-settings", "--supernode-dir", first, "--supernode-dir", second];
+  expect(await salvage(first, ...flags)).toMatchObject({ exit: 0, lost: expect.arrayContaining(["key-11"]) });
+  expect(await salvage(second, ...flags)).toMatchObject({ exit: 0, lost: expect.arrayContaining(["key-31", "key-39"]) });
   await using server = await startServer(first, disks);
   await expectAllBut(server, []);
 });
