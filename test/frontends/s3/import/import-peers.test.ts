@@ -98,7 +98,7 @@ async function programOf({ name, program, condaPackage }: Service): Promise<stri
   return find() ?? undefined;
 }
 
-/** Starts the service, and resolves when it has the bucket `old`. */
+/** Starts the service, and resolves when its empty bucket `old` accepts objects. */
 async function start(service: Service, program: string, stack: AsyncDisposableStack) {
   const cwd = stack.use(scratch()).path;
   mkdirSync(join(cwd, "data"));
@@ -122,6 +122,14 @@ async function start(service: Service, program: string, stack: AsyncDisposableSt
   });
   stack.defer(() => client.destroy());
   await until(() => client.send(new CreateBucketCommand({ Bucket: "old" })).catch(() => undefined), `${service.name} is ready`);
+  // In its first 15 s, SeaweedFS accepts one put, and holds the next ones back. If several wait at once, some get an InternalError.
+  const probe = { Bucket: "old", Key: "probe" };
+  for (const Body of ["first", "second"])
+    await until(
+      () => client.send(new PutObjectCommand({ ...probe, Body })).catch(() => undefined),
+      `${service.name} stores objects`,
+    );
+  await client.send(new DeleteObjectCommand(probe));
   return { client, endpoint };
 }
 
