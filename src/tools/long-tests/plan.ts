@@ -78,6 +78,12 @@ export function guessedMs(file: string): number {
   return (DEFAULT_RUN_MS[file] ?? 0) + longTests * (isAmongSlowest(file) ? 5 * MINUTE_MS : eachMs);
 }
 
+/** These files run while no other file does. */
+export const EXCLUSIVE_FILES: readonly string[] = [
+  // An experiment pauses a DataNode for 90 % of the time. If it must share the rest, it cannot keep up with the fixed rate of puts.
+  "test/e2e/manual/readme.test.ts",
+];
+
 export interface PermittedSkip {
   readonly file: string;
   /** A part of the name of the test, or of its `describe` block. */
