@@ -62,7 +62,16 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
     Math.min(olderMs === 0 ? newestMs : dateAtMs(steps, passedMs - olderMs), options.untilMs ?? Infinity),
   );
   await options.onCutOff?.(beforeMs);
-  const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
+  const scope = {
+    prefix,
+    beforeMs,
+    trash,
+    versions,
+    uploads,
+    versioned,
+    dryRun,
+    ...(options.strayFiles && { strayFiles: true }),
+  };
   const plan = Object.values(PurgeStep).filter((step) => !options.keepsTombstones || step !== PurgeStep.TOMBSTONES);
 
   // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.

@@ -3003,6 +3003,11 @@ export interface PurgeRequest {
   readonly dryRun: boolean;
   /** DataNodes that do not take part. The next replica handles the files whose home they are. */
   readonly absent: readonly NodeNumber[];
+  /**
+   * Also collects the chunk and shard files without a row that a crash has left, without waiting for the orphan age. They have no
+   * path, so this needs the prefix "/". `freedBytes` includes all such shards, which are deleted later if unneeded.
+   */
+  readonly strayFiles?: boolean;
 }
 
 /** What this DataNode has done in all steps so far. */

@@ -48,7 +48,7 @@ export class GarbageCollector {
     const releases = cleanupQueue(parts.workers, "chunk-release", BATCH.itemsMax);
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
-    this.purges = new PurgeService({ ...purging, releases, catchUp });
+    this.purges = new PurgeService({ ...purging, releases, catchUp, strays: this.strays });
     this.#noTrash = new NoTrashCollector(purging, parts.workers);
     this.#lifecycle = new LifecycleCollector({ ...parts, noTrash: this.#noTrash });
     this.#trashIndex = new TrashIndex(parts);

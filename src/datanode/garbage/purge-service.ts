@@ -8,6 +8,7 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
 import type { CleanupQueue } from "./scheduling.ts";
+import type { StrayCollector } from "./stray-collector.ts";
 
 /** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
 const ANSWER_MS = 1_000;
@@ -17,6 +18,7 @@ const PURGES_MAX = 16;
 
 export interface PurgeServiceParts extends PurgeParts {
   readonly workers: Workers;
+  readonly strays: StrayCollector;
   /** The queue in which the chunks of dropped versions are collected. */
   readonly releases: CleanupQueue;
   /** Fetches the changes that this node has missed. */
@@ -27,6 +29,7 @@ interface Job {
   readonly purge: Purge;
   /** ChunkCollector.collectedBytes when the purge began. */
   readonly collectedBytes: number;
+  strayBytes: number;
   readonly answers: Pauses;
   /** Monotonic. */
   askedAtMs: number;
@@ -64,7 +67,7 @@ export class PurgeService {
     const { counts, skipped, hasMoreSkipped, causes } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
-    const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes;
+    const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
     return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes };
   }
 
@@ -86,6 +89,7 @@ export class PurgeService {
     const job: Job = {
       purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
       collectedBytes: orphans.collectedBytes,
+      strayBytes: 0,
       answers: new Pauses(runtime.timers),
       askedAtMs: 0,
       isAbandoned: false,
@@ -104,7 +108,7 @@ export class PurgeService {
 
   #start(job: Job, request: PurgeRequest): void {
     job.step = request.step;
-    job.running = this.#run(job.purge, request)
+    job.running = this.#run(job, request)
       .catch((error: unknown) => {
         if (!isOperatingFailure(error)) this.#parts.onFatal(error);
         this.#worker.recordFailure(messageOf(error));
@@ -118,8 +122,9 @@ export class PurgeService {
     this.#worker.track(job.running);
   }
 
-  async #run(purge: Purge, { step, absent, prefix }: PurgeRequest): Promise<void> {
-    const { releases, catchUp, coordinator } = this.#parts;
+  async #run(job: Job, { step, absent, prefix, strayFiles, dryRun }: PurgeRequest): Promise<void> {
+    const { releases, catchUp, coordinator, strays } = this.#parts;
+    const { purge } = job;
     switch (step) {
       case PurgeStep.BEGIN:
         await catchUp(); // the next steps go by what this node holds
@@ -130,6 +135,7 @@ export class PurgeService {
       case PurgeStep.CHUNKS:
         await releases.drain();
         await purge.chunks();
+        if (strayFiles && prefix === "/" && !dryRun) job.strayBytes += await strays.collectNow();
         return await releases.drain();
       case PurgeStep.TOMBSTONES:
         return await purge.tombstones(absent);

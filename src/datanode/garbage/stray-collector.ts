@@ -11,9 +11,11 @@
  * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
  * a store confirms only chunks with a row.
  *
- * The search runs after each start, and once a day.
+ * The search runs after each start, and once a day. A resumed move from MinIO that is short of room cannot wait for the orphan
+ * age, so its purge asks for a collection at once.
  */
 
+import { sumBy } from "../../core/base/arithmetic.ts";
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
 import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
@@ -83,6 +85,16 @@ export class StrayCollector {
     });
   }
 
+  /** Collects without waiting for the orphan age. Returns the size of what was deleted, or handed to the shard collector. */
+  async collectNow(): Promise<number> {
+    const { files, stripes } = this.#parts;
+    await this.#list();
+    const sizes = new Map(this.#suspects.map((name) => [name, files.blob(name)?.size ?? 0]));
+    await this.#collect().catch((error: unknown) => this.#noteFailure(error));
+    stripes.recheck({ chunks: [], shards: [...sizes.keys()].filter((name) => isShardName(name)) });
+    return sumBy([...sizes], ([name, sizeBytes]) => (isShardName(name) || files.blob(name) === undefined ? sizeBytes : 0));
+  }
+
   /** Answers the collectors of any DataNode. @throws as searchHeads */
   search(scan: Scan, partitions: () => ReadonlySet<number>): Promise<Scanned> {
     return searchHeads(this.#parts, scan, () => {
@@ -98,9 +110,14 @@ export class StrayCollector {
       if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES && workers.maintenance.isAwake) await this.#list();
       else if (this.#suspects.length > 0 && ages >= 1) await this.#collect();
     } catch (error) {
-      this.worker.recordOrThrow(error);
-      if (!this.worker.isStopped) runtime.log.info("files without an index row are kept for now", { why: messageOf(error) });
+      this.#noteFailure(error);
     }
+  }
+
+  #noteFailure(error: unknown): void {
+    const { log } = this.#parts.runtime;
+    this.worker.recordOrThrow(error);
+    if (!this.worker.isStopped) log.info("files without an index row are kept for now", { why: messageOf(error) });
   }
 
   async #list(): Promise<void> {

@@ -50,8 +50,8 @@ export async function freeInterruptedPuts(client: Client, { inventory, pace, isR
     await client.preparedPuts.release({ ...put, sizeBytes: largestBytes, extents: [] });
     hasFreed = true;
   }
-  // A purge that selects nothing collects only chunks that nothing names.
-  if (isResumedInPlace && (await client.purge("/", { keepsTombstones: true })).freedBytes > 0) hasFreed = true;
+  // A purge that selects nothing collects only chunks that nothing names. A kill leaves the newest ones without an index row.
+  if (isResumedInPlace && (await client.purge("/", { keepsTombstones: true, strayFiles: true })).freedBytes > 0) hasFreed = true;
   return hasFreed;
 }
 

@@ -154,3 +154,32 @@ test("of shard files without a row, those that a stripe needs are kept, and the 
   expect(namesAt(1).toSorted()).toEqual(needed);
   expect(cluster.member(1).store.shardUsage().shards).toBe(needed.length);
 });
+
+test.each(["chunk", "shard"])(
+  "a purge that asks for it deletes an unneeded %s file at once, and keeps the needed ones",
+  async (kind) => {
+    cluster = new MemoryCluster({ n: 3, w: 2, r: 2, garbage: { ...GARBAGE, orphanAgeMs: 3_600_000 } });
+    const client = await cluster.client();
+    await cluster.until(client.put("/f", BYTES));
+    if (kind === "shard") await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+    cluster.runtime.advance(90_000);
+    const needed = namesAt(1).toSorted();
+    expect(new Set(needed.map(isShardName))).toEqual(new Set([kind === "shard"]));
+    const { store } = cluster.member(1);
+    const lost = kind === "shard" ? { droppedShards: needed } : { droppedChunks: store.chunksAfter("", 99) };
+    await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], ...lost }));
+    await plant(1, kind === "shard" ? shardOf(STRAY) : STRAY, BYTES);
+    const remove = spyOn(cluster.disk(1).files, "remove");
+
+    await cluster.until(client.purge("/", {}));
+    await cluster.until(client.purge("/", { strayFiles: true, dryRun: true }));
+    await cluster.until(client.purge("/f", { strayFiles: true }));
+    cluster.runtime.advance(5_000);
+    expect(namesAt(1)).toHaveLength(needed.length + 1);
+
+    expect((await cluster.until(client.purge("/", { strayFiles: true }))).freedBytes).toBeGreaterThanOrEqual(BYTES.length);
+    cluster.runtime.advance(5_000);
+    expect(namesAt(1).toSorted()).toEqual(needed);
+    expect(remove).toHaveBeenCalledTimes(1);
+  },
+);

@@ -4,7 +4,9 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
+import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
+import { shardName } from "../../../src/core/wire/stripe.ts";
 import { estimateDowntime } from "../../../src/host/minio/downtime.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
@@ -131,6 +133,13 @@ test.if(LONG).each([1, 4])(
       await server.says("MinIO's directory");
       await until(() => diskSpace(first).freeBytes < freeBytes - 60 * MIB, "a part of the object is stored");
       await server.kill();
+    }
+    // Depending on its moment, the kill leaves files that have no index row yet. These make sure that there are some.
+    const [chunks] = new Bun.Glob("*/chunks").scanSync({ cwd: join(first, ".qdfs"), onlyFiles: false, absolute: true });
+    const stray = body.subarray(0, 4 * MIB);
+    for (const chunk of [0, 1, 2, 3].map((index) => `00112233aabbccdd-${index}`)) {
+      const name = count === 1 ? chunk : shardName(chunk, { digest: "ab".repeat(32), checksums: [checksumOf(stray)] }, 0);
+      writeFileSync(join(chunks, "00", name), stray);
     }
     expect((await forecastOf(roots)).fits).toBe(true);
     await using server = await startOn(volume, port);

@@ -73,16 +73,14 @@ export const PREPARE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "freeing-takes-prepared-content",
     wrong: "a resumed move that is short of room ends all unfinished uploads",
-    edits: [{ file: FREEING, find: "{ keepsTombstones: true }", replace: "{ keepsTombstones: true, uploads: true }" }],
+    edits: [{ file: FREEING, find: "keepsTombstones: true", replace: "keepsTombstones: true, uploads: true" }],
     test: "test/host/minio/interrupted-copy.test.ts",
     testName: "freeing deletes",
   },
   {
     name: "freeing-takes-copied-versions",
     wrong: "a resumed move that is short of room purges old versions and the trash",
-    edits: [
-      { file: FREEING, find: "{ keepsTombstones: true }", replace: "{ keepsTombstones: true, trash: true, versions: true }" },
-    ],
+    edits: [{ file: FREEING, find: "keepsTombstones: true", replace: "keepsTombstones: true, trash: true, versions: true" }],
     test: "test/host/minio/interrupted-copy.test.ts",
     testName: "freeing deletes",
   },

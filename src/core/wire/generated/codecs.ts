@@ -5556,7 +5556,7 @@ function writeRepairReply(w: DirectWriter, m: Message): void {
   if (m.since != null) w.uint32(32).uint64(m.since);
 }
 function readPurgeRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [] };
+  const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [], strayFiles: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5570,6 +5570,7 @@ function readPurgeRequest(r: StrictReader, outer: number): Message {
       case 66: m.versioned.push(r.string()); break;
       case 72: m.dryRun = r.bool(); break;
       case 82: case 80: r.uint32s(tag, m.absent); break;
+      case 88: m.strayFiles = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5587,6 +5588,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.versioned != null) for (const value of m.versioned) w.uint32(66).string(value);
   if (m.dryRun != null) w.uint32(72).bool(m.dryRun);
   if (m.absent?.length > 0) { w.uint32(82).fork(); for (const value of m.absent) w.uint32(value); w.ldelim(); }
+  if (m.strayFiles != null) w.uint32(88).bool(m.strayFiles);
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
   const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false };
