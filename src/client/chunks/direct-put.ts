@@ -2,16 +2,20 @@
  * Stores one chunk as shards, without copies (P57). The writer encodes the chunk and sends each shard to its holder. When all
  * holders have confirmed, it sends the stripe to the chunk's replicas. The chunk is durable when W of them have recorded it.
  *
- * Nothing is retried. After any failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left.
+ * After a failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left. Only a writer that
+ * saves space first sends the same shards again, if a holder asks it to wait or the replicas have not recorded them.
  */
 
+import { deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { type Code, codeFor, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
-import { CHUNK_STRAGGLE_MS } from "../../core/limits.ts";
+import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
@@ -22,13 +26,14 @@ import type { ChunkStores } from "./chunk-stores.ts";
 
 /** A writer that saves space waits this long for a slow disk, before it sends copies. */
 const SAVING_STRAGGLE_MS = 60_000;
+/** A holder that happens to scan for unneeded shards deletes those whose stripe has not reached a replica yet (P42). */
+const SAVING_ATTEMPTS = 3;
 
 export interface ShardTarget {
   readonly code: Code;
   /** The holder of each shard, in order. */
   readonly holders: readonly NodeNumber[];
-  /** How long the last holders and replicas may lag behind the others. */
-  readonly straggleMs: number;
+  readonly savesSpace: boolean;
 }
 
 /** How a chunk is written as shards. Undefined if it has to be written as copies. */
@@ -44,8 +49,7 @@ export function shardTargetOf(
   const isAway = (node: NodeNumber): boolean =>
     savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.isDoubtful(node);
   const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !isAway(node);
-  const straggleMs = savesSpace ? SAVING_STRAGGLE_MS : CHUNK_STRAGGLE_MS;
-  return holders.length > 0 && holders.every(isReady) ? { code, holders, straggleMs } : undefined;
+  return holders.length > 0 && holders.every(isReady) ? { code, holders, savesSpace } : undefined;
 }
 
 export interface DirectPutPorts {
@@ -68,6 +72,8 @@ export class DirectPut implements StoringChunk {
   readonly #ports: DirectPutPorts;
   readonly #put: ChunkToPut;
   readonly #startedMs: number;
+  readonly #savesSpace: boolean;
+  /** How long the last holders and replicas may lag behind the others. */
   readonly #straggleMs: number;
   /** Aborts the transfers of shards. An aborted transfer may still read its buffer. */
   readonly #abort = new AbortController();
@@ -78,7 +84,8 @@ export class DirectPut implements StoringChunk {
   constructor(ports: DirectPutPorts, put: ChunkToPut, target: ShardTarget) {
     this.#ports = ports;
     this.#put = put;
-    this.#straggleMs = target.straggleMs;
+    this.#savesSpace = target.savesSpace;
+    this.#straggleMs = target.savesSpace ? SAVING_STRAGGLE_MS : CHUNK_STRAGGLE_MS;
     this.#startedMs = ports.runtime.clock.monotonicMs();
     this.durable = this.#store(target);
     const ended = async (): Promise<boolean> => ((await this.#copies?.ended) ?? true) && !this.#abort.signal.aborted;
@@ -99,10 +106,27 @@ export class DirectPut implements StoringChunk {
     this.#copies?.abandon();
   }
 
-  async #store({ code, holders }: ShardTarget): Promise<void> {
-    const { buffers, runtime, stores } = this.#ports;
-    const { bytes, checksum, what } = this.#put;
+  async #store(target: ShardTarget): Promise<void> {
+    const { runtime, stores } = this.#ports;
+    const { what } = this.#put;
     const ticket = runtime.random.hex(TICKET_DIGITS);
+    const attempts = this.#savesSpace ? SAVING_ATTEMPTS : 1;
+    let isStored = false;
+    for (let attempt = 0; attempt < attempts && !isStored && !this.#abort.signal.aborted; attempt++)
+      isStored = await this.#storeShards(target, ticket);
+    if (!isStored) {
+      if (this.#isAbandoned) throw new QdfsError("INTERRUPTED", `${what} was not stored, because its upload has ended`);
+      // A replica that has recorded the stripe confirms the chunk without storing the copy.
+      this.#copies = new ChunkPut(stores, runtime, this.#put);
+      await this.#copies.durable;
+    }
+    this.#isDurable = true;
+  }
+
+  /** Resolves with true if the chunk is durable. If a holder fails, the transfers are aborted. */
+  async #storeShards({ code, holders }: ShardTarget, ticket: string): Promise<boolean> {
+    const { buffers } = this.#ports;
+    const { bytes, checksum } = this.#put;
     const taken: Uint8Array[] = [];
     const allocate = (sizeBytes: number): Uint8Array<ArrayBuffer> => {
       const buffer = buffers.take(sizeBytes);
@@ -114,13 +138,7 @@ export class DirectPut implements StoringChunk {
     const isSent = await this.#sendShards({ ...encoded, stripe }, ticket);
     if (isSent) for (const buffer of taken) buffers.give(buffer);
     else this.#abort.abort();
-    if (!(isSent && (await this.#record(stripe, ticket)))) {
-      if (this.#isAbandoned) throw new QdfsError("INTERRUPTED", `${what} was not stored, because its upload has ended`);
-      // A replica that has recorded the stripe confirms the chunk without storing the copy.
-      this.#copies = new ChunkPut(stores, runtime, this.#put);
-      await this.#copies.durable;
-    }
-    this.#isDurable = true;
+    return isSent && (await this.#record(stripe, ticket));
   }
 
   /** Resolves with true if all holders have their shards on disk, and with false as soon as one fails or is late. */
@@ -130,7 +148,9 @@ export class DirectPut implements StoringChunk {
     const outcomes = new EventQueue<Outcome>(runtime.timers);
     for (const [place, bytes] of shards.entries()) {
       const [node, shard] = [stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
-      stores.put(node, shard, owner, bytes, checksumOfShard(shard), this.#abort.signal, ticket).then(
+      this.#whenHolderHasRoom(() =>
+        stores.put(node, shard, owner, bytes, checksumOfShard(shard), this.#abort.signal, ticket),
+      ).then(
         () => outcomes.push({ node, isDone: true }),
         (error: unknown) => {
           runtime.log.debug("a shard was not stored", { node, shard, why: messageOf(error) });
@@ -148,6 +168,15 @@ export class DirectPut implements StoringChunk {
       if (pending.size === stripe.m) deadlineMs = runtime.clock.monotonicMs() + this.#straggleMs;
     }
     return true;
+  }
+
+  /** A nearly full holder asks writers to wait while it looks for space. Copies would need even more of that space. */
+  #whenHolderHasRoom(send: () => Promise<unknown>): Promise<unknown> {
+    if (!this.#savesSpace) return send();
+    const { clock, timers } = this.#ports.runtime;
+    const on = (error: unknown): boolean => detailsOf(error, "OVERLOADED").isFreeing === true && !this.#abort.signal.aborted;
+    const between = (): Promise<void> => sleep(timers, RETRY_MAX_MS);
+    return retry({ limit: deadline(clock, FREEING_WAIT_MS), on, between }, send);
   }
 
   /** Resolves with true if W replicas have the stripe on disk. The requests to the others continue. */

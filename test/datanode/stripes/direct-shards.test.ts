@@ -82,6 +82,41 @@ test("a client that saves space writes a short chunk as shards, even if a holder
   expect(stored().copies).toBeGreaterThan(0);
 });
 
+test("a client that saves space sends its shards again if they are collected before the stripe is recorded", async () => {
+  await start();
+  const { record } = ChunkStores.prototype;
+  const collected = Promise.withResolvers();
+  using _late = spyOn(ChunkStores.prototype, "record").mockImplementation(async function (...request) {
+    await collected.promise;
+    return await record.call(this, ...request);
+  });
+  const putting = client.savingSpace().put("/f", BYTES.subarray(0, 4096));
+  cluster.runtime.advance(500);
+  cluster.member(1).node.stripes.recheck({ chunks: [], shards: names() });
+  expect(cluster.runtime.advanceUntil(() => stored().shards === 2, 5_000)).toBe(true);
+  collected.resolve();
+  await cluster.until(putting);
+  expect(stored()).toEqual({ shards: 3, copies: 0 });
+  expect(await read()).toEqual(BYTES.subarray(0, 4096));
+});
+
+test.each([
+  [2, "shards"],
+  [Infinity, "copies"],
+])("if a holder asks a client that saves space to wait %p times, the chunk is stored as %s", async (times, form) => {
+  await start();
+  const { put } = ChunkStores.prototype;
+  let refusals = 0;
+  using _busy = spyOn(ChunkStores.prototype, "put").mockImplementation(async function (node, ...rest) {
+    if (node === 3 && refusals++ < times) throw new QdfsError("OVERLOADED", "nearly full", { isFreeing: true });
+    return await put.call(this, node, ...rest);
+  });
+  const putting = client.savingSpace().put("/f", BYTES.subarray(0, 4096));
+  await cluster.until(putting);
+  expect(stored().copies).toBe(form === "copies" ? 2 : 0);
+  expect(await read()).toEqual(BYTES.subarray(0, 4096));
+});
+
 test("a get hashes each byte of a coded chunk once", async () => {
   await start();
   await cluster.until(client.put("/f", BYTES));
