@@ -122,7 +122,7 @@ async function start(service: Service, program: string, stack: AsyncDisposableSt
   });
   stack.defer(() => client.destroy());
   await until(() => client.send(new CreateBucketCommand({ Bucket: "old" })).catch(() => undefined), `${service.name} is ready`);
-  // In its first 15 s, SeaweedFS accepts one put, and holds the next ones back. If several wait at once, some get an InternalError.
+  // In its first 15 s, SeaweedFS accepts one put, and holds the next ones back. If several wait, some get an InternalError.
   const probe = { Bucket: "old", Key: "probe" };
   for (const Body of ["first", "second"])
     await until(
