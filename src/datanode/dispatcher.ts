@@ -10,8 +10,8 @@ import { withComingSpace } from "../core/cluster/capacity/coming-space.ts";
 import { chunkPartitionOf } from "../core/cluster/map/map.ts";
 import { isBehind } from "../core/cluster/map/stale.ts";
 import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
-import type { NodeStore } from "../core/datanode-ports.ts";
-import { CEILING_STEP, OPERATION_BUDGET_MS } from "../core/limits.ts";
+import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
+import { CEILING_STEP, FREE_BYTES_MIN, OPERATION_BUDGET_MS } from "../core/limits.ts";
 import type { Caller, Clock, Runtime, Step, Tracer } from "../core/ports.ts";
 import type { BallotCounter } from "../core/register/counter.ts";
 import { failureAnswer } from "../core/wire/failure.ts";
@@ -38,7 +38,7 @@ import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { StripeRecords } from "./chunks/stripe-records.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
-import type { Alarms } from "./health/alarms.ts";
+import { type Alarms, NO_ROOM } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import { OperationMeter, outcomeOf } from "./health/operation-meter.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
@@ -64,6 +64,7 @@ export interface DispatcherParts {
   readonly maps: AdoptedMap;
   readonly counter: BallotCounter;
   readonly store: Pick<NodeStore, "prefetch">;
+  readonly files: Pick<ChunkFiles, "freeBytes">;
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
@@ -262,7 +263,7 @@ export class Dispatcher {
         },
         run: (accept, reply, body) => {
           checkBallot(accept);
-          if (alarms.databaseFull && this.#addsBytes(accept)) alarms.requireRoom();
+          if (alarms.databaseFull && this.#addsBytes(accept)) this.#requireReserve(accept);
           if (parts.garbage.autoPurge.isBelowKeepFree && this.#addsBytes(accept)) parts.garbage.autoPurge.noteAccept(accept);
           replica.submit(body, reply);
         },
@@ -420,6 +421,16 @@ export class Dispatcher {
   #addsBytes({ path, random, inline, combined = [] }: Accept): boolean {
     if (isWritableWhenFull(path)) return false;
     return combined.length > 0 || (inline && this.#parts.replica.content(path, random) === undefined);
+  }
+
+  /**
+   * A full disk takes new inline bytes only to complete a write that another replica has accepted (P6). Half of its reserve
+   * remains for deletions.
+   */
+  #requireReserve({ useReserve }: Accept): void {
+    const { files, replica } = this.#parts;
+    const hasReserve = !replica.full && files.freeBytes() > FREE_BYTES_MIN / 2;
+    if (!useReserve || !hasReserve) throw new QdfsError("STORAGE_FULL", NO_ROOM, { hasReserve });
   }
 
   #answerLater<T>(work: Promise<T>, done: (result: T) => void, answer: Reply): void {

@@ -1,6 +1,7 @@
 /** Every kind of write to a full cluster fails in the same way, and names the DataNodes that are full. */
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { MIB } from "../../src/core/limits.ts";
 import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -59,10 +60,68 @@ test("a resumable put fails with STORAGE_FULL if the disks have only just filled
   expect((await cluster.until(client.read("/file"))).bytes).toEqual(large);
 });
 
-test("the outcome stays unknown if one replica has accepted the file itself", async () => {
+test("the outcome stays unknown if one replica has accepted the file itself, and the others have no reserve", async () => {
   const { cluster, client } = await justFilled();
   const error = await cluster.until(client.put("/file", new Uint8Array(11)).catch((thrown) => thrown));
   expect(error.code).toBe("OUTCOME_UNKNOWN");
+});
+
+const RESERVE_CASES = [
+  ["one of two disks is full", { n: 2, w: 2, r: 1, nodes: 2 }, [1], []],
+  ["two of three disks are full", { n: 3, w: 2, r: 2 }, [1, 3], []],
+  ["one of three disks is full and one is away", { n: 3, w: 2, r: 2 }, [1], [3]],
+];
+
+/** A cluster without a SuperNode, so that its map never says that a disk is full. */
+async function withStaleMap(options, full, away) {
+  const cluster = new MemoryCluster(options);
+  const client = await cluster.client();
+  const paths = Array.from({ length: 20 }, (_, index) => `/file-${index}`);
+  for (const path of paths) await cluster.until(client.put(path, new Uint8Array(10)));
+  cluster.crashSuperNode();
+  for (const number of away) cluster.crash(number);
+  const leaveFree = (mib) => {
+    for (const number of full) cluster.disk(number).files.bytesMax = mib * MIB;
+    cluster.runtime.advance(5_000);
+  };
+  const overwrite = async (path) => (await cluster.until(client.put(path, new Uint8Array(11)).catch((e) => e))).code ?? "stored";
+  return { cluster, client, paths, leaveFree, overwrite };
+}
+
+test.each(RESERVE_CASES)(
+  "if %s, a put that has begun is completed, and later ones are refused",
+  async (_, options, full, away) => {
+    const { cluster, client, paths, leaveFree, overwrite } = await withStaleMap(options, full, away);
+    leaveFree(63);
+    const outcomes = [];
+    for (const path of paths) outcomes.push(await overwrite(path));
+    expect(new Set(outcomes)).toEqual(new Set(["stored", "STORAGE_FULL"]));
+    // Each coordinator uses the reserve at most once.
+    expect(outcomes.filter((outcome) => outcome === "stored").length).toBeLessThanOrEqual(options.n);
+    for (const [index, path] of paths.entries()) {
+      expect((await cluster.until(client.read(path))).bytes).toHaveLength(outcomes[index] === "stored" ? 11 : 10);
+      await cluster.until(client.remove(path));
+    }
+    leaveFree(1_000);
+    for (const path of paths) expect(await overwrite(path)).toBe("stored");
+    expect(cluster.fatal).toEqual([]);
+  },
+);
+
+test.each(RESERVE_CASES)("if %s, only the first half of the reserve is used to settle a file", async (_, options, full, away) => {
+  const { cluster, client, paths, leaveFree, overwrite } = await withStaleMap(options, full, away);
+  leaveFree(31);
+  expect(await overwrite(paths[0])).toBe("OUTCOME_UNKNOWN");
+  leaveFree(33);
+  await cluster.until(client.remove(paths[0]));
+  expect((await cluster.until(client.read(paths[0]).catch((thrown) => thrown))).code).toBe("NOT_FOUND");
+});
+
+test("a put that reaches its quorum without a full disk leaves that disk's reserve alone", async () => {
+  const { cluster, leaveFree, overwrite, paths } = await withStaleMap({ n: 3, w: 2, r: 2 }, [1], []);
+  leaveFree(63);
+  for (const path of paths) expect(await overwrite(`${path}-new`)).toBe("stored");
+  expect(cluster.members.map(({ store }) => store.usage().files)).toEqual([20, 40, 40]);
 });
 
 test("a small write succeeds right after the disks have been enlarged", async () => {

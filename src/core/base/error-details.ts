@@ -63,7 +63,8 @@ const BY_CODE = {
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk
   // may return. Servers up to 0.6.0 do not say.
   // `comingSpace`: advice for the user, if erasure coding will free space on the disk.
-  STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string" },
+  // `hasReserve`: the replica would take the refused accept if it came again with `useReserve` (P6).
+  STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string", hasReserve: "boolean" },
   CLIENT_TOO_OLD: { clusterId: "string" },
   NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
   NOT_ALLOWED: S3_REFUSAL,

@@ -3,6 +3,7 @@
  * and the coordinator decides what comes next.
  */
 import { NO_BYTES } from "../base/bytes.ts";
+import { detailsOf } from "../base/error-details.ts";
 import { assert, type ErrorCode, isDefinite, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { isStaleMapError } from "../cluster/map/stale.ts";
@@ -68,6 +69,8 @@ export interface Round {
   /** The counter of the ballot to promise along with the accept (P7). */
   readonly next?: number;
   readonly replicas: readonly NodeNumber[];
+  /** Called when a full replica is asked to accept from its reserve (P6). Without this function, none is asked. */
+  readonly onReserveUse?: ((node: NodeNumber) => void) | undefined;
 }
 
 /**
@@ -257,6 +260,8 @@ class Proposing {
   #cancelWait: Cancel | undefined;
   readonly #timers: Timers | undefined;
   #cancelGivingUp: Cancel | undefined;
+  /** The accepts that full replicas have refused, but would take from their reserves. */
+  readonly #refusedForRoom: { readonly node: NodeNumber; readonly accept: Accept }[] = [];
 
   constructor(
     round: Round,
@@ -293,7 +298,7 @@ class Proposing {
       .call(node, this.#round.configuration.number, { accept }, QUORUM_TIMEOUT_MS)
       .then(
         (answer) => this.#answered(node, answer),
-        (error) => this.#failed(node, error),
+        (error) => this.#failed(node, accept, error),
       )
       .then(() => this.#count())
       .catch(this.#done.reject);
@@ -312,8 +317,9 @@ class Proposing {
     }
   }
 
-  #failed(node: NodeNumber, error: unknown): void {
+  #failed(node: NodeNumber, accept: Accept, error: unknown): void {
     if (!(error instanceof QdfsError)) throw error;
+    if (detailsOf(error, "STORAGE_FULL").hasReserve && !accept.useReserve) this.#refusedForRoom.push({ node, accept });
     this.#isUnclear ||= !isDefinite(error.code);
     this.#refused(node, messageOf(error), fullCode(error));
   }
@@ -328,7 +334,7 @@ class Proposing {
   }
 
   #count(): void {
-    assert(this.#open >= 0, "each replica answers a proposal at most once");
+    assert(this.#open >= 0, "each accept is answered at most once");
     const vote = this.#tally.vote();
     this.#onAccept(this.#tally.count, vote === "won", this.#open, this.#tally.voters);
     this.#proceed(vote);
@@ -336,6 +342,7 @@ class Proposing {
 
   #proceed(vote: Vote): void {
     const proposed = this.#outcome(vote);
+    if (proposed?.kind === "undecided" && fullCode(proposed.error) && this.#resendToReserves()) return;
     if (proposed !== undefined) this.#cancelGivingUp?.();
     else if (!isAbsent(this.#floor)) this.#cancelGivingUp ??= this.#timers?.after(QUORUM_TIMEOUT_MS, () => this.#proceed("lost"));
     if (proposed !== undefined) this.#done.resolve(proposed);
@@ -344,6 +351,21 @@ class Proposing {
       this.#cancelWait?.();
       this.#own = undefined;
     }
+  }
+
+  /**
+   * Asks the full replicas once more, because a file whose newest value cannot be settled can be neither read nor deleted (P6).
+   * Their acceptors have not seen the first accept, so for the protocol it only arrives late. Returns whether any was asked.
+   */
+  #resendToReserves(): boolean {
+    const { onReserveUse } = this.#round;
+    if (onReserveUse === undefined || this.#tally.count === 0) return false;
+    for (const { node, accept } of this.#refusedForRoom.splice(0)) {
+      onReserveUse(node);
+      this.#open += 1;
+      this.#send(node, { ...accept, useReserve: true });
+    }
+    return this.#open > 0;
   }
 
   /** The result of phase 2, or undefined while it is still open. */

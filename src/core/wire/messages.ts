@@ -313,6 +313,8 @@ export interface Accept {
   readonly next?: number;
   /** P38: the inline bytes of the versions that are proposed together with the current one, newest first. */
   readonly combined?: readonly Uint8Array[];
+  /** P6: another replica holds the value, which cannot be chosen without a full disk. That disk may use its reserve. */
+  readonly useReserve?: boolean;
 }
 
 export const Want = {

@@ -73,6 +73,8 @@ export class Rounds {
   readonly #replica: Replica;
   readonly #peers: Peers;
   readonly #contents: ContentSource;
+  /** The DataNodes that were asked to use their reserve, until they report room. The map may not say yet that they are full. */
+  readonly #onReserve = new Set<NodeNumber>();
   /**
    * The heads that this coordinator proposed recently. If phase 1 shows the same ballot again, the next operation need not decode
    * the bytes, because one ballot has one value (I3).
@@ -204,7 +206,9 @@ export class Rounds {
     folding?: FoldedPrepare,
   ): Promise<ProposalOutcome> {
     const replicas = replicasOf(configuration);
-    const round = { path, configuration, ballot, next, replicas };
+    // A rebalancing settles whole partitions on new replicas, and would use up their reserves.
+    const onReserveUse = configuration.sets.length === 1 ? (node: NodeNumber) => void this.#onReserve.add(node) : undefined;
+    const round = { path, configuration, ballot, next, replicas, onReserveUse };
     const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding, this.#runtime.timers);
     this.proposals[proposed.kind] += 1;
     if (proposed.kind === "chosen") for (const node of replicas) this.#peers.hint(node, { path, ballot });
@@ -242,16 +246,17 @@ export class Rounds {
     if (tally.vote() === "lost") throw tally.unavailable("write");
   }
 
-  /** Whether the map says that too many replicas are full. That is only a hint: it may be old, and small files may still fit. */
+  /** Whether too many replicas seem to be full. That is only a hint: it may be old, and small files may still fit. */
   mayLackRoom({ sets }: Configuration): boolean {
     const { map } = this.#maps;
+    if (sets.some(({ nodes }) => nodes.some((node) => this.#onReserve.has(node)))) return true;
     return sets.some(({ nodes, w }) => nodes.filter((node) => !nodeOf(map, node).full).length < w);
   }
 
   /**
    * Asks the replicas whether they have room, before inline bytes are proposed. Otherwise those with room would accept, and the
-   * error would have to be OUTCOME_UNKNOWN.
-   * @throws QdfsError STORAGE_FULL
+   * others would have to use their reserves.
+   * @throws QdfsError STORAGE_FULL, QUORUM_UNAVAILABLE
    */
   async requireRoom(configuration: Configuration): Promise<void> {
     const tally = new Tally(configuration, writeNeed);
@@ -259,9 +264,13 @@ export class Rounds {
       try {
         const { sequence } = await this.#peers.call(node, 0, { sequence: {} }, QUORUM_TIMEOUT_MS / 3);
         if (sequence?.full) tally.no(node, NO_ROOM, "STORAGE_FULL");
-        else tally.yes(node);
+        else {
+          tally.yes(node);
+          this.#onReserve.delete(node);
+        }
       } catch (error) {
-        if (!isOperatingFailure(error)) throw error; // it may still answer the accept
+        if (!isOperatingFailure(error)) throw error;
+        if (this.#peers.doubtful(node)) tally.no(node, messageOf(error)); // any other may still answer the accept
       }
     };
     await Promise.all(replicasOf(configuration).map(ask));

@@ -37,8 +37,9 @@ async function serverOn(network: TestNetwork, sizes: readonly string[], firstCom
     machine,
     shell,
     restart,
-    async fill() {
-      for (const sizeBytes of [MIB, 60_000]) expect(await objects.putIfRoom(machine, 1_000, sizeBytes)).toBe(false);
+    compare: () => objects.compare(machine),
+    async fill(objectSizes = [MIB, 60_000]) {
+      for (const sizeBytes of objectSizes) expect(await objects.putIfRoom(machine, 1_000, sizeBytes)).toBe(false);
     },
     /** Waits until the first disk has dropped the data that has moved away. */
     async untilMoved() {
@@ -118,6 +119,13 @@ test.if(WITH_MACHINES)("two full disks get room from a third one, and keep two c
   expect(started.log()).not.toContain("adds copies");
   await server.untilMoved();
   await server.expectRoom(command, 2);
+});
+
+test.if(WITH_MACHINES)("small puts end with status 507 when the smaller of two disks fills up", async () => {
+  await using network = await TestNetwork.create(1);
+  const server = await serverOn(network, ["115m", "1g"], TWO_DISKS);
+  await server.fill([60_000]);
+  await server.compare();
 });
 
 test.if(WITH_MACHINES)("a server leaves a disk that another program has filled to the last byte", async () => {

@@ -474,7 +474,7 @@ function writePrepare(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeBallot(w, m.ballot); w.ldelim(); }
 }
 function readAccept(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", ballot: null, head: NO_BYTES, content: NO_BYTES, random: "", inline: false, base: null, forgotten: 0, next: 0, combined: [] };
+  const m: Message = { path: "", ballot: null, head: NO_BYTES, content: NO_BYTES, random: "", inline: false, base: null, forgotten: 0, next: 0, combined: [], useReserve: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -488,6 +488,7 @@ function readAccept(r: StrictReader, outer: number): Message {
       case 64: m.forgotten = r.uint64(); break;
       case 72: m.next = r.uint64(); break;
       case 82: m.combined.push(r.bytes()); break;
+      case 88: m.useReserve = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -506,6 +507,7 @@ function writeAccept(w: DirectWriter, m: Message): void {
   if (m.forgotten != null) w.uint32(64).uint64(m.forgotten);
   if (m.next != null) w.uint32(72).uint64(m.next);
   if (m.combined != null) for (const value of m.combined) w.uint32(82).bytes(value);
+  if (m.useReserve != null) w.uint32(88).bool(m.useReserve);
 }
 function readRead(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", want: 0, version: 0, age: false, cacheGroup: "" };
