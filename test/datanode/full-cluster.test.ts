@@ -1,7 +1,7 @@
 /** Every kind of write to a full cluster fails in the same way, and names the DataNodes that are full. */
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
-import { MIB } from "../../src/core/limits.ts";
+import { MIB, QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -122,6 +122,27 @@ test("a put that reaches its quorum without a full disk leaves that disk's reser
   leaveFree(63);
   for (const path of paths) expect(await overwrite(`${path}-new`)).toBe("stored");
   expect(cluster.members.map(({ store }) => store.usage().files)).toEqual([20, 40, 40]);
+});
+
+test("a full replica that hangs does not delay small puts for which a quorum has room", async () => {
+  const { cluster, leaveFree, overwrite, paths } = await withStaleMap({ n: 3, w: 2, r: 2 }, [1, 3], []);
+  leaveFree(63);
+  for (const path of paths) await overwrite(path);
+  cluster.disk(3).files.bytesMax = 1_000 * MIB;
+  cluster.runtime.advance(5_000);
+  for (const peer of ["dn-2", "dn-3", "client"]) {
+    cluster.network.setCut("dn-1", peer, true);
+    cluster.network.setCut(peer, "dn-1", true);
+  }
+  // During these puts, the others learn that dn-1 does not answer.
+  for (const path of paths) expect(await overwrite(path)).toBe("stored");
+  const waitsMs = [];
+  for (const path of paths) {
+    const startMs = cluster.runtime.clock.monotonicMs();
+    expect(await overwrite(path)).toBe("stored");
+    waitsMs.push(cluster.runtime.clock.monotonicMs() - startMs);
+  }
+  expect(Math.max(...waitsMs)).toBeLessThan(QUORUM_TIMEOUT_MS / 3);
 });
 
 test("a small write succeeds right after the disks have been enlarged", async () => {

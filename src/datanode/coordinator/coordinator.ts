@@ -49,6 +49,7 @@ import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { giveUp } from "./give-up.ts";
 import { type ContentWriter, reinstate } from "./reinstate.ts";
+import { RoomCheck } from "./room-check.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
 import { Settler } from "./settler.ts";
 
@@ -70,7 +71,7 @@ export class Coordinator {
     peers: Peers,
   ) {
     const contents = new ContentSource(replica, peers);
-    const parts = { runtime, maps, counter, replica, peers, contents };
+    const parts = { runtime, maps, counter, replica, peers, contents, room: new RoomCheck(maps, peers) };
     this.#rounds = new Rounds(parts);
     this.#settler = new Settler(runtime, maps, peers, this.#queues, this.#rounds);
     this.buckets = new BucketSettings(this.#settler, maps, contents, runtime, clusterTime.passedMs);

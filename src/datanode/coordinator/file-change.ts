@@ -28,6 +28,7 @@ import { type Change, CombinedChanges, type NewVersion, type WaitingChange } fro
 import type { ContentSource } from "./content-source.ts";
 import { Decider, type DeciderParts, type DroppedVersions, type HeadCondition } from "./decider.ts";
 import type { FileQueues } from "./file-queue.ts";
+import type { RoomCheck } from "./room-check.ts";
 import { encodeValue, type Promises, type Rounds, type Try } from "./rounds.ts";
 
 /** How long the local replica delays its accept in a single-round change (P24), so that the other replicas commit first. */
@@ -42,6 +43,7 @@ export interface FileChangeParts extends DeciderParts {
   readonly chunks: ChunkConfirmer;
   readonly contents: ContentSource;
   readonly queues: FileQueues<NextPromise, WaitingChange>;
+  readonly room: RoomCheck;
   readonly rounds: Rounds;
   readonly dropped: (path: Path, dropped: DroppedVersions) => void;
 }
@@ -269,7 +271,7 @@ export class FileChange implements WaitingChange {
 
   /** Proposes the decided head, together with the changes that follow it. */
   async #carryOut(at: Try, decision: Change, folding?: FoldedPrepare): Promise<Done> {
-    const { counter, queues, rounds } = this.#parts;
+    const { counter, queues, room, rounds } = this.#parts;
     const { attempt } = this;
     const { path } = attempt;
     const { outcome } = decision;
@@ -282,8 +284,8 @@ export class FileChange implements WaitingChange {
     const changes = this.#combined(decision);
     const value = encodeValue(changes.proposedHead, changes.contents(content));
     await rounds.requireReachable(at.configuration, early);
-    if (version !== null && value.inline && !isWritableWhenFull(path) && rounds.mayLackRoom(at.configuration))
-      await rounds.requireRoom(at.configuration);
+    if (version !== null && value.inline && !isWritableWhenFull(path) && room.mayLackRoom(at.configuration))
+      await room.requireRoom(at.configuration);
 
     const next = queues.behind(path).length > changes.joined ? counter.next() : undefined;
     const onAccept: OnAccept = (acks, chosen, open, holders) => {

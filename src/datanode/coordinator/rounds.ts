@@ -4,10 +4,10 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
-import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
 import { HEAD_BYTES_MAX, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
@@ -28,12 +28,12 @@ import { Tally, writeNeed } from "../../core/register/quorum.ts";
 import { type HeadOrder, selectRestored } from "../../core/register/restored-heads.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import type { Accept, Ballot, Configuration, Head, ReplicaSet, RequestBody, Version } from "../../core/wire/messages.ts";
-import { NO_ROOM } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ContentSource } from "./content-source.ts";
+import type { RoomCheck } from "./room-check.ts";
 
 /** The capacity of the cache of decoded heads, in encoded bytes. The decoded heads take several times as much memory. */
 const HEADS_CACHE_BYTES = 4 * MIB;
@@ -64,6 +64,7 @@ export interface RoundsParts {
   readonly replica: Replica;
   readonly peers: Peers;
   readonly contents: ContentSource;
+  readonly room: RoomCheck;
 }
 
 export class Rounds {
@@ -73,8 +74,7 @@ export class Rounds {
   readonly #replica: Replica;
   readonly #peers: Peers;
   readonly #contents: ContentSource;
-  /** The DataNodes that were asked to use their reserve, until they report room. The map may not say yet that they are full. */
-  readonly #onReserve = new Set<NodeNumber>();
+  readonly #room: RoomCheck;
   /**
    * The heads that this coordinator proposed recently. If phase 1 shows the same ballot again, the next operation need not decode
    * the bytes, because one ballot has one value (I3).
@@ -85,13 +85,14 @@ export class Rounds {
   /** Called before the head that a restore has selected replaces the others. */
   onRestored: (path: Path, order: HeadOrder) => void = () => undefined;
 
-  constructor({ runtime, maps, counter, replica, peers, contents }: RoundsParts) {
+  constructor({ runtime, maps, counter, replica, peers, contents, room }: RoundsParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#counter = counter;
     this.#replica = replica;
     this.#peers = peers;
     this.#contents = contents;
+    this.#room = room;
   }
 
   /** Runs `step` with new ballots until it returns something other than "retry". Temporary errors are tolerated for a while. */
@@ -207,7 +208,7 @@ export class Rounds {
   ): Promise<ProposalOutcome> {
     const replicas = replicasOf(configuration);
     // A rebalancing settles whole partitions on new replicas, and would use up their reserves.
-    const onReserveUse = configuration.sets.length === 1 ? (node: NodeNumber) => void this.#onReserve.add(node) : undefined;
+    const onReserveUse = configuration.sets.length === 1 ? (node: NodeNumber) => this.#room.noteReserveUse(node) : undefined;
     const round = { path, configuration, ballot, next, replicas, onReserveUse };
     const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding, this.#runtime.timers);
     this.proposals[proposed.kind] += 1;
@@ -243,37 +244,6 @@ export class Rounds {
       else tally.no(node, cause);
     };
     await Promise.all(open.map(probe));
-    if (tally.vote() === "lost") throw tally.unavailable("write");
-  }
-
-  /** Whether too many replicas seem to be full. That is only a hint: it may be old, and small files may still fit. */
-  mayLackRoom({ sets }: Configuration): boolean {
-    const { map } = this.#maps;
-    if (sets.some(({ nodes }) => nodes.some((node) => this.#onReserve.has(node)))) return true;
-    return sets.some(({ nodes, w }) => nodes.filter((node) => !nodeOf(map, node).full).length < w);
-  }
-
-  /**
-   * Asks the replicas whether they have room, before inline bytes are proposed. Otherwise those with room would accept, and the
-   * others would have to use their reserves.
-   * @throws QdfsError STORAGE_FULL, QUORUM_UNAVAILABLE
-   */
-  async requireRoom(configuration: Configuration): Promise<void> {
-    const tally = new Tally(configuration, writeNeed);
-    const ask = async (node: NodeNumber): Promise<void> => {
-      try {
-        const { sequence } = await this.#peers.call(node, 0, { sequence: {} }, QUORUM_TIMEOUT_MS / 3);
-        if (sequence?.full) tally.no(node, NO_ROOM, "STORAGE_FULL");
-        else {
-          tally.yes(node);
-          this.#onReserve.delete(node);
-        }
-      } catch (error) {
-        if (!isOperatingFailure(error)) throw error;
-        if (this.#peers.doubtful(node)) tally.no(node, messageOf(error)); // any other may still answer the accept
-      }
-    };
-    await Promise.all(replicasOf(configuration).map(ask));
     if (tally.vote() === "lost") throw tally.unavailable("write");
   }
 }
