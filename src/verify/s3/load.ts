@@ -29,6 +29,11 @@ const TRIALS_MS_MAX = 600_000;
 const TRIAL_CLIENTS_MAX = 8;
 /** A trial repeats its steps on one key, so that a cache has something stale to return. */
 const TRIAL_REPEATS = 4;
+/**
+ * A condition gets this many trials even if it has enough evidence. On a busy service, more than half of the races hide a defect,
+ * because their requests miss each other. Besides, every conditional write of the random load may have lost its race.
+ */
+const CONDITION_TRIALS_MIN = 8;
 /** A feature is given up after this many trials in a row without new evidence. */
 const FRUITLESS_TRIALS_MAX = 10;
 
@@ -119,18 +124,20 @@ export class Load {
     this.#trialsEndMs = this.#options.runtime.clock.monotonicMs() + TRIALS_MS_MAX;
     if (!this.#mayTry()) return;
     this.#options.progress?.(`continuing until each feature has enough evidence, for at most ${formatDuration(TRIALS_MS_MAX)}`);
-    const queue = this.#features.map((feature) => ({ feature, evidence: evidenceOf(this.roundsOf(feature)), fruitless: 0 }));
-    const tried = new Set<Feature>();
+    const queue = this.#features.map((feature) => ({
+      feature,
+      evidence: evidenceOf(this.roundsOf(feature)),
+      trials: 0,
+      fruitless: 0,
+    }));
     for (let next = queue.shift(); next !== undefined && this.#mayTry(); next = queue.shift()) {
-      const { feature, evidence, fruitless } = next;
+      const { feature, evidence, trials, fruitless } = next;
       const { trial } = feature;
-      // A condition gets one trial in any case, since every conditional write of the load may have lost its race.
-      const isEnough = evidence >= this.evidenceWanted(feature) && (trial?.rival === undefined || tried.has(feature));
+      const isEnough = evidence >= this.evidenceWanted(feature) && (trial?.rival === undefined || trials >= CONDITION_TRIALS_MIN);
       if (trial === undefined || isEnough || fruitless >= FRUITLESS_TRIALS_MAX) continue;
-      tried.add(feature);
       const clients = trial.rival === undefined ? this.#trialClients() : [0];
       const added = evidenceOf(await Promise.all(clients.map((client) => this.#runTrial(client, feature, trial))));
-      queue.push({ feature, evidence: evidence + added, fruitless: added > 0 ? 0 : fruitless + 1 });
+      queue.push({ feature, evidence: evidence + added, trials: trials + 1, fruitless: added > 0 ? 0 : fruitless + 1 });
     }
   }
 

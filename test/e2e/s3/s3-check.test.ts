@@ -68,7 +68,7 @@ describe.if(LONG)("qdfs bench --s3 --check", () => {
     const { exit, stdout, stderr } = await runCommand(cluster.binary, args, { env, timeoutMs: 300_000 });
     expect(exit, stderr).toBe(exitCode);
     const { check }: { check: S3CheckResult } = JSON.parse(stdout.toString().split("\n")[0] ?? "");
-    expect(check.features).toContainEqual(expect.objectContaining({ feature, verdict }));
+    expect(check.features, JSON.stringify(check.violations)).toContainEqual(expect.objectContaining({ feature, verdict }));
     expect((await gateway.bucket("photos").list()).contents?.map(({ key }) => key)).toEqual(["mine"]);
     expect(await (await gateway.send("GET", "/photos?uploads")).text()).not.toContain("<Upload>");
   });

@@ -13,6 +13,7 @@ import {
   dropsConditions,
   isConditional,
   RARE_DEFECTS,
+  racesSometimes,
   refusalFor,
   refuse,
   respond,
@@ -275,6 +276,22 @@ test.if(LONG).each(RARE_DEFECTS)("the shortest run finds %s at a rate of 10 perc
     expect(featuresThatAre(verdict, result)).toContain(feature);
     if (verdict !== "racy") expect([...featuresThatAre("racy", result), ...featuresThatAre("ignored", result)]).toEqual([]);
   }
+});
+
+test.if(LONG)("with uneven latency, the shortest run misses fewer than 1 in 20 conditions that are 10 percent racy", async () => {
+  // Two deletes cannot conflict, so the responses to conditional deletes rarely contradict each other.
+  const conditions = CONDITIONS.filter((name) => name !== "delete-if-match");
+  const runs = 30;
+  const missed = [];
+  for (let seed = 1; seed <= runs; seed++) {
+    const runtime = new FakeRuntime(seed);
+    const { random, timers } = runtime;
+    // The delays are exponentially distributed, so the requests of a race often miss each other.
+    const busy = (send) => (request) => sleep(timers, -20 * Math.log(1 - random.unit())).then(() => send(request));
+    const result = await check((send) => racesSometimes(busy(send), () => random.unit() < 0.1), { durationMs: 1 }, runtime);
+    missed.push(...conditions.filter((name) => !featuresThatAre("racy", result).includes(name)));
+  }
+  expect(missed.length).toBeLessThan((runs * conditions.length) / 20);
 });
 
 test.if(LONG)("a service that is too slow to give enough evidence within the bound is undecided", async () => {

@@ -67,7 +67,7 @@ const losesWrites: RareDefect = (send, strikes) => async (request) => {
   return isLost ? respond(200, "", { etag: `"${Bun.MD5.hash(request.body ?? "", "hex")}"` }) : await send(request);
 };
 
-const racesSometimes: RareDefect = (send, strikes) => (request) => (strikes() ? checksThenWrites(send) : send)(request);
+export const racesSometimes: RareDefect = (send, strikes) => (request) => (strikes() ? checksThenWrites(send) : send)(request);
 
 /** Each defect, with a feature that must show it, and that feature's verdict. */
 export const RARE_DEFECTS: [string, RareDefect, string, string][] = [
