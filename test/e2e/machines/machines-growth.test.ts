@@ -1,6 +1,6 @@
 /** Clusters of `qdfs server` grow when their list is edited, while a client writes. The machines run in namespaces. */
 import { expect, test } from "bun:test";
-import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
@@ -122,6 +122,29 @@ test.if(WITH_MACHINES)("a growth that is interrupted again and again goes on, an
   for (const port of [7000, 7101]) expect((await node2.run(["ls", "--supernode", `node1:${port}`])).exit).toBe(Exit.DENIED);
   await checkAccess(node1);
   await node1.crash();
+  await objects.compare(node3);
+});
+
+test.if(WITH_MACHINES).each([
+  [1, ["dn1"]],
+  [3, ["dn1", "dn3"]],
+])("a store with %d DataNodes grows although %j could not store their keys at the first attempt", async (count, keyless) => {
+  await using network = await TestNetwork.create(3);
+  const [node1, node2, node3] = network.machines;
+  await node1.start([join(network.mount, "data1"), "--nodes", String(count), ...WITH_BUCKET]).ready;
+  const objects = new StoredObjects();
+  await objects.putSome(node1);
+  await node1.stop();
+
+  // The failed write leaves the same state as a crash right after the SuperNode has given out the keys.
+  const obstacles = keyless.map((name) => join(node1.disks, "data1", name, "keys.json.new"));
+  for (const path of obstacles) mkdirSync(path);
+  await expect(node1.start(network.list(3)).ready).rejects.toThrow("keys.json");
+  for (const path of obstacles) rmSync(path, { recursive: true });
+
+  await network.startAll(network.list(3));
+  await untilSettled(node2, count + 2);
+  expect((await node2.run(["ls", "--supernode", "node1:7101"])).exit).toBe(Exit.DENIED);
   await objects.compare(node3);
 });
 

@@ -10,7 +10,9 @@ import type { Token } from "../../../core/access/token.ts";
 import { deadline, retry } from "../../../core/base/concurrency/retry.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { formatAddress } from "../../../core/base/units.ts";
+import { accountsIn } from "../../../core/cluster/accounts.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { hasSeveral, memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
@@ -119,15 +121,13 @@ export class ClusterFounder {
     const isMixed = client.map.security?.mode !== SecurityMode.SECURE;
     const join = isMixed ? await addJoinAccount(client, admin, own.name, 0) : undefined;
     const supernode = join?.token ?? formatAddress(LOCAL_MACHINE, port);
-    const starting = Promise.all(
-      present.map((directory) =>
-        this.#start(directory, {
-          role: "datanode",
-          port: dataNodePort(port, slots[directory.place] ?? 0),
-          args: nodeFlags,
-          supernode,
-        }),
-      ),
+    const starting = this.#startDataNodes(client, present, (directory) =>
+      this.#start(directory, {
+        role: "datanode",
+        port: dataNodePort(port, slots[directory.place] ?? 0),
+        args: nodeFlags,
+        supernode,
+      }),
     );
     let started: readonly ReadyLine[] | undefined;
     while (started === undefined) {
@@ -147,6 +147,24 @@ export class ClusterFounder {
     }
     for (const address of [formatAddress(LOCAL_MACHINE, port), ...started.map(({ grpc }) => grpc)])
       await this.#patiently(() => this.#requireSecure(address));
+  }
+
+  /**
+   * A DataNode that was killed before it had stored its new keys gets others only after those have been revoked. The SuperNode
+   * revokes them only while all other DataNodes have accounts, so such DataNodes start last, and one at a time.
+   */
+  async #startDataNodes(
+    client: Client,
+    directories: readonly ServerDirectory[],
+    start: (directory: ServerDirectory) => Promise<ReadyLine>,
+  ): Promise<readonly ReadyLine[]> {
+    const interrupted = interruptedEnrollments(await client.refreshMap(), directories);
+    const started = await Promise.all(directories.filter((directory) => !interrupted.has(directory)).map(start));
+    for (const [directory, name] of interrupted) {
+      await client.removeAccount(name);
+      started.push(await start(directory));
+    }
+    return started;
   }
 
   /** A server starts with its stored map, so it must have the secure one before it listens on the network. */
@@ -185,6 +203,18 @@ export class ClusterFounder {
       return child.start();
     });
   }
+}
+
+/** The directories without keys whose DataNodes have an account in a cluster that is not secure yet, and the accounts' names. */
+function interruptedEnrollments(map: ClusterMap, directories: readonly ServerDirectory[]): ReadonlyMap<ServerDirectory, string> {
+  const interrupted = new Map<ServerDirectory, string>();
+  if (map.security?.mode === SecurityMode.SECURE) return interrupted;
+  for (const { number, diskId } of map.nodes) {
+    const directory = directories.find(({ identity, hasKeys }) => identity?.diskId === diskId && !hasKeys);
+    const name = nodeName(number);
+    if (directory !== undefined && accountsIn(map).some((account) => account.name === name)) interrupted.set(directory, name);
+  }
+  return interrupted;
 }
 
 /**
