@@ -6,6 +6,8 @@ import { assert } from "../core/base/errors.ts";
 /** The system gives no outgoing connection a port below 32,768. So a port that is free here stays free until a server uses it. */
 const FIRST = 10_000;
 const LAST = 32_000;
+/** A lock has another number than its port, because a server with HTTP/3, such as Caddy, also binds its port for UDP. */
+const LOCK_OFFSET = LAST;
 const ATTEMPTS_MAX = 1000;
 /** Keeps the sockets from the garbage collector, which would close them. */
 const locks: Socket[] = [];
@@ -24,12 +26,12 @@ export async function freePort(offsets: readonly number[] = []): Promise<number>
   }
 }
 
-/** The UDP port of the same number serves as a lock: only one socket can bind it, and it leaves the TCP port to the server. */
+/** A UDP port serves as a lock: only one socket can bind it, and it leaves the TCP port to the server. */
 function reserve(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createSocket("udp4");
     socket.once("error", () => socket.close(() => resolve(false)));
-    socket.bind({ port, address: "127.0.0.1", exclusive: true }, () => {
+    socket.bind({ port: port + LOCK_OFFSET, address: "127.0.0.1", exclusive: true }, () => {
       locks.push(socket.unref());
       resolve(true);
     });

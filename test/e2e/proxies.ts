@@ -32,11 +32,6 @@ export function manualBlock(mark: string, page = "docs/operations/reverse-proxy.
   return rest.slice(0, rest.indexOf("```"));
 }
 
-export function freePort(): number {
-  using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-  return listener.port;
-}
-
 /** Makes nginx a single process. As root, it would look for the group `nobody`, which Debian lacks. */
 export function nginxPreamble(dir: string): string {
   return `${process.getuid?.() === 0 ? "user root; " : ""}daemon off; master_process off; pid ${dir}/pid; events {}`;

@@ -7,14 +7,15 @@ import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { freePort, installFromConda, manualBlock, nginxPreamble, PROXIES } from "../proxies.ts";
+import { installFromConda, manualBlock, nginxPreamble, PROXIES } from "../proxies.ts";
 
 /** Returns the commands that make `port` lead to the gRPC port at `target`. */
-type Forwarder = (target: string, dir: string, port: number) => string[][];
+type Forwarder = (target: string, dir: string, port: number) => string[][] | Promise<string[][]>;
 
 const currentNginx = (): string => join(installFromConda("nginx", "1.31.1"), "bin/nginx");
 
@@ -36,7 +37,8 @@ const traefik: Forwarder = (target, dir, port) => [
 ];
 
 /** Tracing delays each frame, as a busy machine does. Frames then overrun any window that the server narrows. */
-const slowTraefik: Forwarder = (...route) => traefik(...route).map((command) => ["env", "GODEBUG=http2debug=2", ...command]);
+const slowTraefik: Forwarder = async (...route) =>
+  (await traefik(...route)).map((command) => ["env", "GODEBUG=http2debug=2", ...command]);
 
 const traefikTcp: Forwarder = (address, dir, port) => {
   const routers = { grpc: { rule: "HostSNI(`*`)", service: "grpc" } };
@@ -44,8 +46,8 @@ const traefikTcp: Forwarder = (address, dir, port) => {
   return [PROXIES.traefik(JSON.stringify({ tcp: { routers, services } }), dir, port, "grpc")];
 };
 
-const ssh: Forwarder = (target, dir, port) => {
-  const [bin, key, sshPort] = [join(installFromConda("openssh", "10.5p1"), "bin"), join(dir, "key"), String(freePort())];
+const ssh: Forwarder = async (target, dir, port) => {
+  const [bin, key, sshPort] = [join(installFromConda("openssh", "10.5p1"), "bin"), join(dir, "key"), String(await freePort())];
   run([`${bin}/ssh-keygen`, "-q", "-t", "ed25519", "-N", "", "-f", key]);
   // For root, sshd would need an account and a directory of its own.
   const [user, ...asUser] = userInfo().uid === 0 ? ["nobody", "unshare", "--map-user=nobody"] : [userInfo().username];
@@ -82,8 +84,8 @@ describe.if(LONG).each(["open", "secure"])("in a cluster that is %s", (kind) => 
   afterAll(() => cluster?.stop());
 
   async function startRoute(forwarder: Forwarder, cleanup: AsyncDisposableStack) {
-    const [dir, port] = [cleanup.use(scratch()).path, freePort()];
-    const programs = forwarder(cluster.supernode.ready.grpc, dir, port).map((command) =>
+    const [dir, port] = [cleanup.use(scratch()).path, await freePort()];
+    const programs = (await forwarder(cluster.supernode.ready.grpc, dir, port)).map((command) =>
       cleanup.use(Bun.spawn(command, { env: { PATH: process.env.PATH, HOME: dir } })),
     );
     for (const program of programs) endWithThisProcess(program);

@@ -4,17 +4,19 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { RunningProcess } from "../../install/shell.ts";
 import { readLines, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { freePort, PROXIES } from "../proxies.ts";
+import { PROXIES } from "../proxies.ts";
 import { TypedDocument } from "../typed.ts";
 import { accessToken, CLIENT_SECRET, PASSWORD, startKeycloak } from "./keycloak.ts";
 
 const GUIDE = "docs/guides/single-sign-on.md";
+const [port, keycloakPort, s3Port, consolePort] = [await freePort(), await freePort(), await freePort(), await freePort()];
 
 function expectInGuide(output: string): void {
   const flat = (text: string): string => text.trim().replaceAll(/\s+/g, "");
@@ -24,7 +26,6 @@ function expectInGuide(output: string): void {
 
 describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () => {
   const started = new AsyncDisposableStack();
-  const [port, keycloakPort, s3Port, consolePort] = [freePort(), freePort(), freePort(), freePort()];
   // The provider is another site than the console, so the browser withholds strict cookies when it comes back.
   const [auth, s3, web, tools] = ["127.0.0.1", "localhost", "console.localhost", "tools.localhost"].map(
     (host) => `https://${host}:${port}`,

@@ -1,10 +1,11 @@
 /** Runs nginx, Caddy and Traefik with the configurations of the manual, and uses S3 and the web console through them. */
 import { expect, test } from "bun:test";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { freePort, manualBlock, PROXIES } from "../proxies.ts";
+import { manualBlock, PROXIES } from "../proxies.ts";
 import { TypedDocument } from "../typed.ts";
 
 const POLICY = {
@@ -23,7 +24,7 @@ for (const language of ["nginx", "caddyfile", "traefik"] as const) {
     await installClients();
     using dir = scratch();
     await using guide = await TypedDocument.open("docs/operations/reverse-proxy.md");
-    const [s3Port, consolePort, port] = [freePort(), freePort(), freePort()];
+    const [s3Port, consolePort, port] = [await freePort(), await freePort(), await freePort()];
     await guide.type("server", {
       "/data": "./data --port 7000 --domain s3.example.com",
       ":9000": `:${s3Port} --console-port ${consolePort}`,

@@ -10,6 +10,7 @@ import { mapCodec } from "../../../src/core/wire/codec.ts";
 import { type ClusterMap, Want } from "../../../src/core/wire/messages.ts";
 import { type ServedDataNode, serveDataNode } from "../../../src/datanode/serve.ts";
 import { type ServedSuperNode, serveSuperNode } from "../../../src/supernode/serve.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import { credentialsIn, Intruder, stolenFrom } from "../../support/intruder.ts";
 import { until } from "../../support/patience.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -17,7 +18,6 @@ import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { forged, type Impostor, startImpostor } from "../impostor.ts";
 
 const runtime = realRuntime("quiet");
-const served = (name: string) => ({ host: "127.0.0.1", port: 0, httpPort: 0, dataDir: join(root, name), runtime });
 
 let superNode: ServedSuperNode;
 let nodes: ServedDataNode[];
@@ -28,7 +28,7 @@ let client: Client;
 let before: ClusterMap;
 
 beforeAll(async () => {
-  superNode = await serveSuperNode({ ...served("sn"), secure: true });
+  superNode = await serveSuperNode({ ...(await served("sn")), secure: true });
   nodes = [await startNode("dn1"), await startNode("dn2"), await startNode("dn3")]; // the first one to join is dn-1
   const token = superNode.founded?.admin ?? "";
   admin = new Intruder(await credentialsIn(token));
@@ -48,10 +48,15 @@ afterAll(async () => {
 });
 const root = temporaryDirs()(); // removed when the servers have ended
 
-async function startNode(name: string, at = {}): Promise<ServedDataNode> {
+/** With port 0, a server could get the address of one that has stopped, which the maps and tokens still name. */
+async function served(name: string) {
+  return { host: "127.0.0.1", port: await freePort(), httpPort: await freePort(), dataDir: join(root, name), runtime };
+}
+
+async function startNode(name: string): Promise<ServedDataNode> {
   const { founded, grpc } = superNode;
   const own = { zone: "", weight: 1, capacityBytes: 0, scrubPeriodMs: SCRUB_PERIOD_MS };
-  return await serveDataNode({ ...served(name), ...own, supernodes: [founded?.join ?? grpc], ...at });
+  return await serveDataNode({ ...(await served(name)), ...own, supernodes: [founded?.join ?? grpc] });
 }
 
 async function mapOf(server: { readonly grpc: string } | undefined): Promise<ClusterMap> {
@@ -104,7 +109,7 @@ test("a genuine map reaches a DataNode through another one while no SuperNode ru
 test("a new SuperNode recovers the genuine map, although the first DataNode that it asks has forged one", async () => {
   const recoverFrom = nodes.map(({ grpc }) => grpc);
   const { recoveryKey = "" } = superNode.founded ?? {};
-  superNode = await serveSuperNode({ ...served("recovered"), recoverFrom, recoveryKey });
+  superNode = await serveSuperNode({ ...(await served("recovered")), recoverFrom, recoveryKey });
   const names = namesIn(await mapOf(superNode));
   expect(names).toContain("anna");
   expect(names).not.toContain("mallory");
