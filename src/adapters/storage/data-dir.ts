@@ -18,7 +18,7 @@
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
-import { assert, codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { MIB } from "../../core/limits.ts";
@@ -303,6 +303,21 @@ export function isInUse(path: string): boolean {
   } catch (error) {
     if (codeOf(error) !== "DATA_DIR_LOCKED") throw error;
     return true;
+  }
+}
+
+/**
+ * Whether a process holds the directory's file lock. Unlike `isInUse`, this takes no claim. It is false if the lock cannot be
+ * tried, because `openDataDir` explains that.
+ */
+export function isLocked(path: string): boolean {
+  const file = join(path, LOCK);
+  try {
+    if (lstatSync(file).isFile()) lockFile(file)();
+    return false;
+  } catch (error) {
+    if (!isOperatingFailure(error) && systemCode(error) === "") throw error;
+    return codeOf(lockFailure(error, path)) === "DATA_DIR_LOCKED";
   }
 }
 

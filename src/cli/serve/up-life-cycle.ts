@@ -19,6 +19,7 @@ import { provisionStorage, recordNoStorage } from "../../host/provisioning/redun
 import { SINGLE_SERVER } from "../../host/provisioning/start-record.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { noteHttps } from "../../host/supervisor/https-note.ts";
+import { awaitLeftoverServers } from "../../host/supervisor/leftover-servers.ts";
 import {
   DATA_DEFAULT,
   makeDataDir,
@@ -67,6 +68,7 @@ export async function runUp(options: UpOptions, output: Output, noteHealth: Note
     refuseNewStoreOnForeignData(data);
     if (hooks === undefined) refuseMinioVolume(data);
     refuseMachineDirectory(data);
+    await awaitLeftoverServers(output, data, options.servers.nodes);
   }
   // A bad provisioning file ends the start of a new store, so it is found before the store is founded.
   if (front?.provision !== undefined && (temporary || !hasRunIn(data)))

@@ -19,6 +19,7 @@ import { CLUSTER_START_MS } from "../../../core/limits.ts";
 import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
+import { LEFTOVER_MS } from "../leftover-servers.ts";
 import { type Directory, isMember, type ServerDirectory, storedMapOf } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
 import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
@@ -28,8 +29,6 @@ import type { MachineRecord } from "./machine-record.ts";
 import { setAside } from "./supernode-directory.ts";
 
 const POLL_MS = 100;
-/** The servers of a previous start may hold their directories and ports for a moment longer. */
-const LEFTOVER_MS = 10_000;
 
 export interface FoundedCluster {
   readonly map: ClusterMap;
