@@ -20,9 +20,9 @@ test("the level rises with its first use, once, and files can still be changed",
   const client = await cluster.client();
   expect(levelsOnDisk(cluster)).toEqual([0, 0, 0]);
   await cluster.until(client.requireFeature("leadingSlashes", "it works"));
-  expect(levelsOnDisk(cluster)).toEqual([STORE_LEVEL, STORE_LEVEL, STORE_LEVEL]);
+  expect(levelsOnDisk(cluster)).toEqual([5, 5, 5]);
   const { version } = cluster.superNode.map;
-  await cluster.until(cluster.superNode.raiseStoreLevel({ level: STORE_LEVEL }));
+  await cluster.until(cluster.superNode.raiseStoreLevel({ level: 5 }));
   expect(cluster.superNode.map.version).toBe(version);
   expect(await cluster.until(client.put("/a", Buffer.from("a")))).toMatchObject({ version: 1 });
   expect(await codeFrom(cluster.until(cluster.superNode.raiseStoreLevel({ level: STORE_LEVEL + 1 })))).toBe("WRONG_STATE");
