@@ -23,6 +23,8 @@ export const RELEASE_0_6_0 = { commit: "95bd672f", level: 4 } as const;
 export const RELEASE_0_7_0 = { commit: "4a808ecf", level: 4 } as const;
 /** This release adds further SuperNodes on the disks of one machine, and the move from a MinIO with several drives. */
 export const RELEASE_0_8_0 = { commit: "2f50978f", level: 4 } as const;
+/** This release adds checksums of records, `qdfs salvage`, `--prepare` and monthly generations of backups. */
+export const RELEASE_0_9_0 = { commit: "c2610316", level: 4 } as const;
 
 const BUILD = `commit=$1 dir=$2 built=$3
   if [ -e "$built" ]; then exit; fi
