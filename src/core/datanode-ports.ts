@@ -347,8 +347,8 @@ export interface NodeStore {
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
   /** Like `rowsAfter`, but it reads neither content nor an index, and may return trimmed rows. Call it only between commits. */
   headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[];
-  /** All rows of a file, read from disk, in any order. Call it only while no accept of the file is being committed. */
-  rowsOf(path: Path): readonly StoredRow[];
+  /** The row with a file's accepted value, read from disk. Call it only while no accept of the file is being committed. */
+  acceptedRow(path: Path): StoredRow | undefined;
   /** How long flushes of commits took, in ms. A store in memory has none. */
   readonly flushTimes: Histogram;
   /** Number and size of the files (heads) on this disk, for people. */

@@ -58,7 +58,7 @@ export class FileRepair {
   /** Call this after the current value of a file was fetched. Its earlier versions may be missing. */
   async checkAfterFetch(path: Path): Promise<void> {
     const { replica, store } = this.#parts;
-    const newest = replica.isWriting(path) ? undefined : store.rowsOf(path).find(({ held }) => held !== undefined);
+    const newest = replica.isWriting(path) ? undefined : store.acceptedRow(path);
     const head = newest && (await this.#decode(newest.head));
     if (head === undefined || !(await this.holdsAll(head, path, newest?.held ?? []))) this.suspect(path);
   }

@@ -140,7 +140,7 @@ export class RegisterRepair {
       if (polls === WRITE_POLLS_MAX) throw new QdfsError("OVERLOADED", `${this.#path} is being written without a pause`);
       await sleep(runtime.timers, WRITE_POLL_MS);
     }
-    const row = store.rowsOf(this.#path).find(({ held }) => held !== undefined);
+    const row = store.acceptedRow(this.#path);
     return row && validateHead(row);
   }
 

@@ -128,7 +128,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     shardUsage: () => store.shardUsage(),
     headsAfter: (after, limit) => store.headsAfter(after, limit),
     rowsAfter: (after, through, limit) => store.rowsAfter(after, through, limit),
-    rowsOf: (path) => store.rowsOf(path),
+    acceptedRow: (path) => store.acceptedRow(path),
     chunksAfter: (after, limit) => store.chunksAfter(after, limit),
     flushTimes: store.flushTimes,
     usage: () => store.usage(),

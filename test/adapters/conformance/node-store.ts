@@ -129,13 +129,8 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect([store.headsAfter(0, 2), store.headsAfter(2, 2)]).toMatchObject([heads.slice(0, 2), heads.slice(2)]);
         expect(store.rowsAfter(1, 2, 10).map(({ sequence }) => sequence)).toEqual([2]);
         expect(store.rowsAfter(BEFORE_ALL_ROWS, 3, 2).map(({ sequence }) => sequence)).toEqual([1, 2]);
-        expect(
-          store
-            .rowsOf("/a")
-            .map(({ operationId }) => operationId)
-            .sort(),
-        ).toEqual(["x", "y"]);
-        expect(store.rowsOf("/none")).toEqual([]);
+        expect(store.acceptedRow("/a")).toEqual(all[2]);
+        expect(store.acceptedRow("/none")).toBeUndefined();
       }));
 
     test("repaired bytes replace bad or missing ones, change no register and no log, and go with their version", () =>

@@ -170,7 +170,7 @@ test("a rebuild of paths keeps what is written meanwhile, and no file is absent 
     const contents = [{ path: "/young", operationId: `earlier-${count}`, head: bytes("h"), content: bytes("x") }];
     await store.commit(writes({ accepts: [acceptOf(`/f${1000 + count}`, 1000 + count)], contents }));
   }
-  expect([failures(), headOf("/absent"), store.rowsOf("/young").length]).toEqual([[], undefined, count + 1]);
+  expect([failures(), headOf("/absent"), store.acceptedRow("/young")?.held?.length]).toEqual([[], undefined, count + 1]);
   store.close();
   expect(sql("SELECT path FROM paths WHERE sequence NOT IN (SELECT sequence FROM accepted)")).toEqual([]);
 });

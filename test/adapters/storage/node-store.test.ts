@@ -248,7 +248,7 @@ test("files that change during a fold are right after each of its steps, also af
   const check = (one: NodeStore): void => {
     expect(one.pathsAfter("", 2000)).toEqual(files.filter((file) => !dropped.includes(file)));
     expect(one.usage().files).toBe(998);
-    for (const file of dropped) expect(one.rowsOf(file)).toEqual([]);
+    for (const file of dropped) expect(one.acceptedRow(file)).toBeUndefined();
     for (const file of ["/f1000", "/f1999"])
       expect(one.held(file)).toMatchObject({ ballot: ballotOf(2), contents: ["op-1", "op-2"] });
     for (const { path: file, ballot } of settled) expect(one.held(file)).toMatchObject({ ballot, contents: ["op-1"] });

@@ -41,8 +41,7 @@ const THREE = ["one", "three", "two"];
 
 /** The disk loses the bytes of a version, as if they had never arrived. */
 async function forget(cluster: MemoryCluster, { store }: Member, random: string): Promise<void> {
-  const row = store.rowsOf(PATH).find((each) => each.operationId === random);
-  if (row === undefined) throw new Error("the file is missing");
+  if (!store.acceptedRow(PATH)?.held?.includes(random)) throw new Error("the file is missing");
   const { ballot = { configuration: 1, counter: 9e9, node: 1 } } = store.register(PATH) ?? {};
   const keep = randomsOf({ store } as Member).filter((each) => each !== random);
   await cluster.until(store.commit(writes({ trims: [{ path: PATH, ballot, keep }] })));
@@ -287,7 +286,7 @@ describe("chunks", () => {
 describe("heads", () => {
   async function replaceHead(cluster: MemoryCluster, member: Member, head: Uint8Array): Promise<void> {
     const current = member.store.current(PATH);
-    const row = member.store.rowsOf(PATH).find(({ held }) => held !== undefined);
+    const row = member.store.acceptedRow(PATH);
     if (current === undefined || row === undefined) throw new Error("the file is missing");
     const { ballot, content, chosen } = current;
     await cluster.until(

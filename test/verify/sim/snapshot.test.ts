@@ -109,7 +109,7 @@ class RestoredCluster {
 
   /** The newest version that any disk has. */
   newestOf(path: string): number {
-    const rows = this.cluster.dataHosts.flatMap(({ disk }) => disk.store.rowsOf(path));
+    const rows = this.cluster.dataHosts.flatMap(({ disk }) => disk.store.acceptedRow(path) ?? []);
     return Math.max(...rows.map(({ head }) => readableHead(head)?.current.version ?? 0));
   }
 

@@ -606,19 +606,16 @@ export class SqliteNodeStore implements NodeStore {
     return page.map(({ sequence, path, head }) => ({ sequence, path, head }));
   }
 
-  rowsOf(path: Path): readonly StoredRow[] {
+  acceptedRow(path: Path): StoredRow | undefined {
     assert(!this.#committing?.before.has(path), "a file's rows are not read while an accept of it is being flushed (P1)");
     return this.#database.reading(() => {
       const rows = this.#index.rows(path);
-      const newest = this.#index.newest(path);
-      const held = rows.map(({ operationId }) => operationId);
-      return rows.flatMap(({ sequence }): StoredRow[] => {
-        const isNewest = sequence === newest;
-        const row = isNewest ? this.#rows.accepted(path, sequence, "content") : this.#rows.indexed(path, sequence, "content");
-        if (row === undefined) return [];
-        const { operationId, head, content } = row;
-        return [{ sequence, path, operationId, head, content, held: isNewest ? held : undefined }];
-      });
+      const sequence = this.#index.newest(path);
+      if (sequence === undefined) return undefined;
+      // This notes damage of the other rows. Their contents could take hundreds of MiB, so they are not loaded.
+      for (const row of rows) if (row.sequence !== sequence) this.#rows.indexed(path, row.sequence, "head");
+      const { operationId, head, content } = this.#rows.accepted(path, sequence, "content");
+      return { sequence, path, operationId, head, content, held: rows.map((row) => row.operationId) };
     });
   }
 

@@ -324,9 +324,10 @@ export class MemoryNodeStore implements NodeStore {
     return this.rowsAfter(after, this.sequence, limit);
   }
 
-  rowsOf(path: Path): readonly StoredRow[] {
+  acceptedRow(path: Path): StoredRow | undefined {
     assert(!this.#isChanging(path), "a file's rows are not read while an accept of it is being flushed (P1)");
-    return this.rows.of(path).map((row) => this.#stored(row));
+    const row = this.rows.accepted(path);
+    return row && this.#stored(row);
   }
 
   #stored({ sequence, path, operationId, head, content }: MemoryRow): StoredRow {
