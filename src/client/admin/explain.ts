@@ -5,6 +5,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatDuration, formatMany, formatRoundSize } from "../../core/base/units.ts";
+import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { STATE_NAMES } from "../../core/cluster/health/state-names.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -241,14 +242,14 @@ function eventualStep(replicas: readonly ExplainedReplica[]): string {
 }
 
 function writeSteps({ holder }: ReadPorts, configuration: Configuration, order: readonly NodeNumber[]): readonly string[] {
-  const { inlineLimitBytes, chunkSizeBytes } = holder.map.policy;
+  const { chunkSizeBytes } = holder.map.policy;
   const { storage } = holder.map;
   const [first, second] = order;
   const [home] = replicasOf(configuration);
   const why = first === home ? "the home" : `the home ${nodeName(home ?? 0)} is not up`;
   const phases = configuration.sets.map(({ nodes, r, w }) => `${r} promises and ${w} accepts of ${nodes.length}`).join(" and ");
   const steps = [
-    `Content over ${formatRoundSize(inlineLimitBytes)} is stored first, in chunks of ${formatRoundSize(chunkSizeBytes)}, each on W replicas of its own partition.`,
+    `Content over ${formatRoundSize(inlineLimitOf(holder.map))} is stored first, in chunks of ${formatRoundSize(chunkSizeBytes)}, each on W replicas of its own partition.`,
     ...(storage
       ? [`After the put, the replicas cut large chunks into ${formatCode(storage)} shards, and drop their copies.`]
       : []),

@@ -10,6 +10,7 @@ import { unlessAborted } from "../../core/base/concurrency/abort.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf } from "../../core/base/register-name.ts";
+import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import {
   CHUNK_BYTES_MAX,
@@ -82,7 +83,12 @@ export interface UploadedContent {
 /** @throws QdfsError QUORUM_UNAVAILABLE, STORAGE_FULL, INTERRUPTED, BAD_USAGE (too large), and whatever the content throws */
 export async function upload(ports: UploadPorts, request: UploadRequest): Promise<UploadedContent> {
   const { content, isPart = false } = request;
-  const { inlineLimitBytes, chunkSizeBytes } = ports.holder.map.policy;
+  const { map } = ports.holder;
+  const { chunkSizeBytes } = map.policy;
+  const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
+  // The higher limit is only for content that is expected to fit, so that a long stream does not hold so much outside the pools.
+  const fittingBytes = !isPart && sizeHintBytes <= inlineLimitOf(map) ? sizeHintBytes : 0;
+  const inlineLimitBytes = Math.max(map.policy.inlineLimitBytes, fittingBytes);
   if (!isPart && content instanceof Uint8Array && content.length <= inlineLimitBytes) return inlined(content);
   const reader = new ContentReader(content);
   try {
@@ -90,7 +96,6 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     if (filled === 0 || (!isPart && filled <= inlineLimitBytes)) return inlined(beginning.subarray(0, filled));
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
     const before = await prepareChunks(request);
-    const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
     reader.unread(beginning.subarray(0, filled));
     const chosenBytes = chunkSizeFor(request.fileHintBytes ?? sizeHintBytes, chunkSizeBytes);
     return await new Uploading(ports, request, chosenBytes, before).run(reader, sizeHintBytes);

@@ -11,6 +11,7 @@ import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
+import { isInline } from "../../core/register/head.ts";
 import { extentsBytesMax } from "../../core/register/history-room.ts";
 import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
 import type { ClusterMap, Version } from "../../core/wire/messages.ts";
@@ -279,12 +280,18 @@ export class Draft {
       // Disable the timeout: a large upload may take any time as long as it makes progress.
       const put = await client.put(path, this.stream(), { ...options, sizeHintBytes: sizeBytes, timeoutMs: undefined });
       const version = await client.head(path, { version: put.version });
-      if (version?.operation.random === put.random) return { version };
-      throw new QdfsError("CONFLICT", `${path} was stored, and replaced at once`, { path });
+      if (version?.operation.random !== put.random)
+        throw new QdfsError("CONFLICT", `${path} was stored, and replaced at once`, { path });
+      // A put may have a higher inline limit than the policy.
+      return isInline(version) ? { version, inline: await this.#readWhole() } : { version };
     }
-    const pieces = await this.read(0, sizeBytes);
-    const inline = pieces.length > 1 ? Buffer.concat(pieces) : (pieces[0] ?? NO_BYTES);
+    const inline = await this.#readWhole();
     return { version: await putInline(client, clock, path, inline, options), inline };
+  }
+
+  async #readWhole(): Promise<Uint8Array> {
+    const pieces = await this.read(0, this.sizeBytes);
+    return pieces.length > 1 ? Buffer.concat(pieces) : (pieces[0] ?? NO_BYTES);
   }
 
   /** Discards the draft's bytes, but keeps its size. Reads in progress still complete. */

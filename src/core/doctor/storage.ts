@@ -3,6 +3,7 @@
 import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
+import { inlineLimitOf } from "../cluster/capacity/inline-limit.ts";
 import { shortagesOf } from "../cluster/capacity/room.ts";
 import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
@@ -11,7 +12,7 @@ import { REFUSED_FILES, REFUSED_FILES_ADVICE, reportsRefusedFiles } from "../clu
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
-import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
+import type { ClusterMap, NodeAlarm, NodeStatus } from "../wire/messages.ts";
 import { NodeState, Standing } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
 import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
@@ -26,7 +27,7 @@ export function storageFindings(observations: Observations): readonly DoctorFind
   if (status === undefined) return [];
   const fix = roomHints(observations);
   return [
-    ...status.nodes.flatMap((node) => roomFinding(observations.map.policy, node, status.raised, fix)),
+    ...status.nodes.flatMap((node) => roomFinding(observations.map, node, status.raised, fix)),
     ...status.raised.flatMap((raised) => alarmFinding(observations, raised)),
   ];
 }
@@ -52,7 +53,7 @@ function canDrainFullest(map: Observations["map"], nodes: readonly NodeStatus[])
 }
 
 function roomFinding(
-  policy: Policy,
+  map: ClusterMap,
   node: NodeStatus,
   raised: readonly NodeAlarm[],
   fix: readonly string[],
@@ -64,7 +65,7 @@ function roomFinding(
   const space = `${formatSize(usedBytes)} used of ${formatSize(capacityBytes)}, ${formatSize(freeBytes)} free on the disk`;
   const examples = [space];
   if (node.lacksInodes) {
-    const what = `the disk of ${name} has run out of inodes: files above ${formatSize(policy.inlineLimitBytes)} are refused`;
+    const what = `the disk of ${name} has run out of inodes: files above ${formatSize(inlineLimitOf(map))} are refused`;
     const count = `df -i   # on the machine of ${name}; the files of other programs may have taken them`;
     return [finding("disk-full", "critical", what, { examples, fix: [count, ...fix] })];
   }
@@ -81,7 +82,7 @@ function roomFinding(
   const left = Math.min(freeBytes, capacityBytes > 0 ? capacityBytes - usedBytes : freeBytes);
   const share = usedBytes / Math.max(1, canHoldBytes(node));
   const [forecast] = alarmAbout({ raised }, number, "full-soon")?.words ?? [];
-  if (!hasLittleSpace(policy, node) && share < DOCTOR_FILLING_SHARE)
+  if (!hasLittleSpace(map.policy, node) && share < DOCTOR_FILLING_SHARE)
     return forecast === undefined ? [] : [finding("full-soon", "warning", `${name}: ${forecast}`, { examples, fix })];
   const what = formatOverCapacity(node) ?? `${name} has ${formatSize(Math.max(0, left))} left`;
   return [finding("disk-filling", "warning", forecast === undefined ? what : `${what}; ${forecast}`, { examples, fix })];

@@ -2,6 +2,7 @@
  * The content that was copied while MinIO still served. Each version is an unfinished put of its future name. No name, version,
  * tag, lock or user comes from here, so the move has nothing to undo if MinIO has changed them since.
  */
+
 import { createHash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import * as v from "valibot";
@@ -13,6 +14,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { DAY_MS, formatMany, formatSize } from "../../core/base/units.ts";
+import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { chunkCountOf } from "../../core/wire/extents.ts";
@@ -101,7 +103,7 @@ export class PreparedContent implements Disposable {
 
   /** Inline content would gain nothing, because it is read or written together with its metadata. */
   canPrepare(content: StoredContent): boolean {
-    return !content.inline && content.sizeBytes > this.#parts.client.map.policy.inlineLimitBytes;
+    return !content.inline && content.sizeBytes > inlineLimitOf(this.#parts.client.map);
   }
 
   find(path: string, content: StoredContent): Put | undefined {

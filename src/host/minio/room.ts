@@ -1,10 +1,12 @@
 /** Estimates the space that a copy of MinIO's objects takes in a cluster, and on each of its file systems. Pure. */
+
 import { chunkSizeFor } from "../../client/chunks/upload.ts";
 import { sumBy } from "../../core/base/arithmetic.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
+import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { codeFor } from "../../core/cluster/capacity/storage.ts";
 import { fileSystemOf, totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -51,10 +53,10 @@ export class SpaceEstimate {
 
   /** `count` may be a fraction. */
   addVersions(sizeBytes: number, count = 1): void {
-    const { n, chunkSizeBytes, inlineLimitBytes } = this.#map.policy;
+    const { n, chunkSizeBytes } = this.#map.policy;
     this.#versions += count;
     this.#copyBytes += count * n * VERSION_OVERHEAD_BYTES;
-    if (sizeBytes <= inlineLimitBytes) {
+    if (sizeBytes <= inlineLimitOf(this.#map)) {
       this.#copyBytes += count * n * (sizeBytes + Math.min(sizeBytes, PAGE_SLACK_BYTES_MAX));
       return;
     }
