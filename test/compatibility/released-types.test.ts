@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { LONG } from "../support/long.ts";
 import { compileAgainst, releasedInterfaces } from "./released-types.ts";
 
-/** The long tests also check all other releases. */
+/** Later releases have the same types. The long tests also check all earlier ones. */
 const RECENT_RELEASE = "2f50978f";
 const checked = releasedInterfaces().filter(({ file }) => LONG || file.includes(RECENT_RELEASE));
 

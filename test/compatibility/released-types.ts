@@ -1,5 +1,5 @@
 /** The TypeScript declarations of each release's interfaces, and the check that programs written against them still compile. */
-import { copyFileSync, existsSync, readdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
@@ -30,12 +30,14 @@ const programFor = (name: string): string => `
   export const implement = (own: Released): Today => own;
   export const call = (client: Today): Released => client;`;
 
-/** `root`: the sources of the release. */
+/** `root`: the sources of the release. Types that an earlier release had, too, are not recorded again. */
 export function recordTypes(root: string, commit: string): void {
   using dir = scratch();
   for (const { module } of INTERFACES.filter(({ module }) => existsSync(sourceOf(root, module)))) {
     run([...TSC, ...DECLARATIONS_ONLY, "--outDir", dir.path, sourceOf(root, module)]);
-    copyFileSync(join(dir.path, `${module}.d.ts`), join(RELEASED, `${module}-${commit}.txt`));
+    const types = readFileSync(join(dir.path, `${module}.d.ts`), "utf8");
+    const isRecorded = releasedInterfaces().some(({ file }) => readFileSync(join(RELEASED, file), "utf8") === types);
+    if (!isRecorded) writeFileSync(join(RELEASED, `${module}-${commit}.txt`), types);
   }
 }
 

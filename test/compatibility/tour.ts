@@ -111,7 +111,7 @@ export class Tour {
     await this.run(`health ${this.#cluster.node(0).ready.http}/readyz`, { shown: "health ADDRESS/readyz" });
     const root = { MINIO_ROOT_USER: "root-user", MINIO_ROOT_PASSWORD: "root-password" };
     await this.#first("server ~/served --address 127.0.0.1:0 --console-address 127.0.0.1:0", undefined, root);
-    await this.#all("compact ~/served --dry-run");
+    await this.#all("compact ~/served --dry-run; salvage ~/served --dry-run; salvage ~/served; salvage ~/missing");
     if (canMount) {
       await using point = new MountPoint();
       await this.#first(`mount /tree ${point.path} --read-only`, undefined, {}, "mount /tree DIR --read-only");

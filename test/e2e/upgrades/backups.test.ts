@@ -6,12 +6,25 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, putText, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0, RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import {
+  RELEASE_0_5_0,
+  RELEASE_0_6_0,
+  RELEASE_0_7_0,
+  RELEASE_0_8_0,
+  RELEASE_0_9_0,
+  releaseOf,
+} from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 
 const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 const LARGE = Buffer.from(bytesOf(5_000_000)).toString("hex");
-const RELEASES = { "0.5.0": RELEASE_0_5_0, "0.6.0": RELEASE_0_6_0, "0.7.0": RELEASE_0_7_0, "0.8.0": RELEASE_0_8_0 };
+const RELEASES = {
+  "0.5.0": RELEASE_0_5_0,
+  "0.6.0": RELEASE_0_6_0,
+  "0.7.0": RELEASE_0_7_0,
+  "0.8.0": RELEASE_0_8_0,
+  "0.9.0": RELEASE_0_9_0,
+};
 
 const binaryOf = (version) => (version === "this version" ? builtBinary() : releaseOf(RELEASES[version].commit));
 
@@ -66,6 +79,8 @@ test.if(LONG).each([
   ["this version", "0.7.0"],
   ["0.8.0", "this version"],
   ["this version", "0.8.0"],
+  ["0.9.0", "this version"],
+  ["this version", "0.9.0"],
 ])("a backup that %s began is continued and restored by %s", async (first, second) => {
   const [writer, reader] = [first, second].map(binaryOf);
   using dir = scratch();

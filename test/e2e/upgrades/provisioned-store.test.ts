@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_6_0, RELEASE_0_7_0, RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_6_0, RELEASE_0_7_0, RELEASE_0_8_0, RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 
@@ -24,6 +24,7 @@ test.if(LONG).each([
   ["0.6.0", RELEASE_0_6_0],
   ["0.7.0", RELEASE_0_7_0],
   ["0.8.0", RELEASE_0_8_0],
+  ["0.9.0", RELEASE_0_9_0],
 ])("a provisioned store of %s keeps its files, rights, strict quota and level in both directions", async (_, { commit }) => {
   using dir = scratch();
   const binaries = [releaseOf(commit), builtBinary()];

@@ -10,6 +10,7 @@ import {
   RELEASE_0_6_0,
   RELEASE_0_7_0,
   RELEASE_0_8_0,
+  RELEASE_0_9_0,
   releaseOf,
 } from "../../support/old-release.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
@@ -40,6 +41,7 @@ test.if(WITH_MACHINES).each([
   // The migration from MinIO creates a bucket that drops leading slashes, and the mirror copies that setting.
   { commit: RELEASE_0_7_0.commit, level: 5, mirrorLevel: 5 },
   { commit: RELEASE_0_8_0.commit, level: 5, mirrorLevel: 5 },
+  { commit: RELEASE_0_9_0.commit, level: 5, mirrorLevel: 5 },
 ])(
   "a moved volume, users, a list of machines and a mirror of $commit are upgraded, and can go back",
   async ({ commit, level, mirrorLevel }) => {
