@@ -39,6 +39,7 @@ import type {
   SigningKey,
   StatusReply,
   StatusRequest,
+  UpgradeStoreReply,
   VacateReply,
   VacateRequest,
 } from "../core/wire/messages.ts";
@@ -65,6 +66,7 @@ import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from
 import { type PurgeOptions, type PurgeOutcome, purge } from "./admin/purge.ts";
 import { Records } from "./admin/records.ts";
 import { serverMetrics } from "./admin/server-metrics.ts";
+import { upgradeStore } from "./admin/upgrade-store.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import { type ChunkRead, readChunk } from "./chunks/download.ts";
@@ -604,10 +606,18 @@ export class Client implements FileClient {
    * the store level if the feature needs that, after which no server can go back to an older release.
    * `what` begins the error message, as in "a bucket can have a policy".
    * `reachMs`: how long to look for a SuperNode.
-   * @throws QdfsError WRONG_STATE: a server must be upgraded first; CLUSTER_UNREACHABLE, ACCESS_DENIED
+   * @throws QdfsError WRONG_STATE: a server must be upgraded first, or the feature needs `upgradeStore`; CLUSTER_UNREACHABLE, ACCESS_DENIED
    */
   async requireFeature(feature: Feature, what: string, reachMs?: number): Promise<void> {
     await requireFeature(this.#ports, feature, what, reachMs);
+  }
+
+  /**
+   * Lets the store use all formats of this release, after which no server can go back to an older one. It can be repeated.
+   * @throws QdfsError WRONG_STATE: a server must be upgraded first; CLUSTER_UNREACHABLE, ACCESS_DENIED
+   */
+  async upgradeStore({ dryRun = false }: { readonly dryRun?: boolean } = {}): Promise<UpgradeStoreReply> {
+    return await upgradeStore(this.#ports, await this.status({ eventual: true }), dryRun);
   }
 
   /**

@@ -58,7 +58,16 @@ export class Leader {
     this.#given = given;
     this.#shared = shared;
     this.#leadership = leadership;
-    const maps = new MapInForce({ runtime, store: given.maps, map: known.map, majority: leadership, sign, expect, onFatal });
+    const maps = new MapInForce({
+      runtime,
+      store: given.maps,
+      map: known.map,
+      majority: leadership,
+      sign,
+      expect,
+      foundsAtHighestLevel: given.foundsAtHighestLevel,
+      onFatal,
+    });
     this.maps = maps;
     maps.onChange((before) => this.#mapChanged(before));
 

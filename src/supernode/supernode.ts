@@ -8,7 +8,7 @@ import { isOperatingFailure, messageOf, QdfsError } from "../core/base/errors.ts
 import { VERSION } from "../core/base/version.ts";
 import { isOpen } from "../core/cluster/accounts.ts";
 import { withEncryption } from "../core/cluster/levels/encryption.ts";
-import { withStoreLevel } from "../core/cluster/levels/store-level.ts";
+import { storeLevelOf, withLevelOfFirstUse, withUpgrade } from "../core/cluster/levels/store-level.ts";
 import { isMajority, memberWith, superNodeName, withMembers } from "../core/cluster/map/supernodes.ts";
 import { withRetention } from "../core/cluster/retention/retention.ts";
 import { ReportedTime } from "../core/cluster/time/reported-time.ts";
@@ -63,6 +63,8 @@ import type {
   SigningKeysRequest,
   StatusReply,
   StatusRequest,
+  UpgradeStoreReply,
+  UpgradeStoreRequest,
   UsageReply,
   UsageRequest,
   VacateReply,
@@ -407,9 +409,20 @@ export class SuperNode implements SuperNodeCalls {
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
   async raiseStoreLevel({ level }: RaiseStoreLevelRequest, caller?: Caller): Promise<Record<string, never>> {
     const leader = this.#leading();
-    await leader.maps.change((map) => ({ map: withStoreLevel(refuseAnonymous(map, caller), level) }));
+    await leader.maps.change((map) => ({ map: withLevelOfFirstUse(refuseAnonymous(map, caller), level) }));
     await leader.tellAll();
     return {};
+  }
+
+  /** It needs no ticket, because nothing can undo it. @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
+  async upgradeStore({ level, dryRun }: UpgradeStoreRequest, caller?: Caller): Promise<UpgradeStoreReply> {
+    const leader = this.#leading();
+    const { reply } = await leader.maps.change((map) => {
+      const upgraded = withUpgrade(refuseAnonymous(map, caller), level);
+      return { map: dryRun ? map : upgraded, reply: { levelBefore: storeLevelOf(map), level: storeLevelOf(upgraded) } };
+    });
+    if (!dryRun) await leader.tellAll();
+    return reply;
   }
 
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */

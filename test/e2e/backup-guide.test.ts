@@ -120,6 +120,7 @@ test.if(WITH_MACHINES)("a missing backup disk stops no server, and its record su
   await using network = await TestNetwork.create(1);
   const [machine] = network.machines;
   const args = [`${network.mount}/data`, "--bucket", "photos"];
+  await machine.foundWith(releaseOf(RELEASE_0_4_0.commit), args);
   await machine.start([...args, "--backup-to", `${network.mount}/usb`]).says("the backup has failed");
   await photosAt(machine).write("a", "one");
   expect(readdirSync(machine.disks)).toEqual(["data"]);

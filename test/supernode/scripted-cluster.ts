@@ -167,7 +167,7 @@ export class ScriptedNode {
   }
 }
 
-type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs">;
+type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs" | "foundsAtHighestLevel">;
 
 export class ScriptedCluster implements SessionDialer {
   readonly runtime = new FakeRuntime();

@@ -6,7 +6,7 @@ import { isPlain } from "../../core/base/path.ts";
 import { fileOf, isInternalName, isMarker, isMultipart } from "../../core/base/register-name.ts";
 import { requireMembersEncrypted } from "../../core/cluster/levels/encryption.ts";
 import { type Feature, hasFeature, isStoreFeature, levelFor } from "../../core/cluster/levels/features.ts";
-import { requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
+import { refuseImplicitUpgrade, requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 
@@ -37,8 +37,9 @@ export async function requireFeature(
   if (hasFeature(holder.map, feature)) return;
   if (!isStoreFeature(feature))
     throw new QdfsError("WRONG_STATE", `${what} once all DataNodes run this version of qdfs (qdfs nodes)`);
-  requireMembersKnow(holder.map, feature, what); // an older SuperNode does not know the call, and lists all members with level 0
   const level = levelFor(feature);
+  refuseImplicitUpgrade(holder.map, level, what);
+  requireMembersKnow(holder.map, feature, what); // an older SuperNode does not know the call, and lists all members with level 0
   await superNodes.call((server) => server.raiseStoreLevel({ level }), { reachMs });
   await holder.refreshAnew();
   if (!hasFeature(holder.map, feature))

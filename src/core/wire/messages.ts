@@ -1611,6 +1611,19 @@ export interface RaiseStoreLevelRequest {
 
 export type RaiseStoreLevelReply = Readonly<Record<never, never>>;
 
+export interface UpgradeStoreRequest {
+  /** a store that has this level or a higher one stays as it is */
+  readonly level: number;
+  /** only check that the level can rise */
+  readonly dryRun: boolean;
+}
+
+export interface UpgradeStoreReply {
+  readonly levelBefore: number;
+  /** the level that is in force now, or would be after a dry run */
+  readonly level: number;
+}
+
 /** Permanently sets ClusterMap.encrypted. The request is refused unless all DataNodes are encrypted. */
 export type RequireEncryptionRequest = Readonly<Record<never, never>>;
 
@@ -2513,6 +2526,8 @@ export interface SuperNodeStatus {
   readonly mapVersion: number;
   /** it is being removed */
   readonly leaving: boolean;
+  /** the highest that it supports; only for the SuperNode that answers, and since 0.10.0 */
+  readonly storeLevel?: number;
   /** if requested, and only for the SuperNode that answers */
   readonly workers?: readonly WorkerReport[];
 }
@@ -3464,6 +3479,8 @@ export interface Messages {
   readonly SetSecurityReply: SetSecurityReply;
   readonly RaiseStoreLevelRequest: RaiseStoreLevelRequest;
   readonly RaiseStoreLevelReply: RaiseStoreLevelReply;
+  readonly UpgradeStoreRequest: UpgradeStoreRequest;
+  readonly UpgradeStoreReply: UpgradeStoreReply;
   readonly RequireEncryptionRequest: RequireEncryptionRequest;
   readonly RequireEncryptionReply: RequireEncryptionReply;
   readonly Account: Account;

@@ -33,7 +33,10 @@ export async function provisionStorage(starter: Starter, wanted: SetStorageReque
     const isInForce = formatStorageWords({ ...current, ...wanted }).join() === formatStorageWords(current).join();
     // No code survives more than copies do. In a store that has never had a code, the flag must be new.
     const isSafe = wanted.k === 0 || (current.k > 0 && wanted.m > current.m) || !hasFeature(map, "erasureCoding");
-    if (isInForce || standing === "edited" || (standing === "unknown" && isSafe)) return void (await set());
+    // A new store has the level for codes at once. If its first start was interrupted, it has neither a code nor a file.
+    const isUnused = async (): Promise<boolean> => current.k === 0 && (await starter.client.status()).files === 0;
+    if (isInForce || standing === "edited" || (standing === "unknown" && (isSafe || (await isUnused()))))
+      return void (await set());
     const what = `--storage ${words.join(" ")} is declared, but the cluster keeps its storage (${formatCode(current)})`;
     const risk = wanted.acceptRisk ? ["--accept-risk"] : [];
     warnNotApplied(starter.log, what, standing, shellCommand`qdfs storage set ${[...words, ...risk]} ${ownStoreFlags(map)}`);

@@ -1,7 +1,9 @@
 /** What `qdfs status` says about the SuperNodes. */
+
 import { andList } from "../../core/base/text.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { VERSION } from "../../core/base/version.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../core/wire/messages.ts";
 import type { Peers } from "./peers.ts";
@@ -37,6 +39,7 @@ export function withSuperNodes(
       version,
       mapVersion,
       leaving,
+      ...(isSelf && { storeLevel: STORE_LEVEL }),
       ...(isSelf && workers.length > 0 && { workers }),
     };
   });

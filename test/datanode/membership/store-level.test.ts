@@ -96,7 +96,7 @@ test("a DataNode that joins with a higher level in its map is admitted with a ma
 
 test("the level waits for a member that is down, and then older DataNodes can neither join nor report", async () => {
   const cluster = await ScriptedCluster.of(3);
-  const raise = () => cluster.until(cluster.superNode.raiseStoreLevel({ level: STORE_LEVEL }));
+  const raise = () => cluster.until(cluster.superNode.raiseStoreLevel({ level: 5 }));
   await cluster.join(cluster.node(3), { storeLevel: 0 });
   cluster.node(3).reach = "unreachable";
   cluster.runtime.advance(60_000);
@@ -104,7 +104,7 @@ test("the level waits for a member that is down, and then older DataNodes can ne
   expect(await refusal(raise())).toMatch(/^WRONG_STATE: .* and dn-3$/);
   await cluster.join(cluster.node(3));
   await raise();
-  const tooOld = new RegExp(`^NOT_ALLOWED: .* store level ${STORE_LEVEL}, .* Install a newer version`);
+  const tooOld = /^NOT_ALLOWED: .* store level 5, .* Install a newer version/;
   for (const node of [cluster.node(2), cluster.addNode()])
     expect(await refusal(cluster.join(node, { storeLevel: 0 }))).toMatch(tooOld);
   expect(await refusal(cluster.superNode.heartbeat(heartbeat(1, { storeLevel: 0 })))).toMatch(tooOld);

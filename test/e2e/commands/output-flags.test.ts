@@ -64,6 +64,7 @@ const LINES = [
   "scrub",
   "confirm-clock 2027-06-30",
   "confirm-restore",
+  "upgrade-store",
   "repair",
   "quorum",
   "storage",

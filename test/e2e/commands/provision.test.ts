@@ -9,7 +9,7 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -123,6 +123,7 @@ test.if(WITH_MACHINES)("three machines that start at once apply the file once", 
 test.if(LONG)("a store without strict buckets goes back to 0.5.0, and the next upgrade undoes nothing", async () => {
   using dir = scratch();
   const old = releaseOf(RELEASE_0_5_0.commit);
+  await foundWith(old, join(dir.path, "data"));
   const start = (binary: string, settings: string) =>
     launch(join(dir.path, "data"), [], binary, { ...SECRETS, QDFS_PROVISION_TEXT: file(settings) });
   {

@@ -13,18 +13,23 @@ import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 const OFF = "--auto-purge off";
 
-test.if(LONG)("a new server stores the setting without raising the store level, and a rollback turns it off", async () => {
+test.if(LONG)("a new server stores the setting, which raises no store level, and a rollback turns it off", async () => {
   using directory = scratch();
+  let store = "new";
   const started = async (flags: string[] = [], binary?: string) => {
-    await using server = await startServer(directory.path, flags, binary);
+    await using server = await startServer(join(directory.path, store), flags, binary);
     await server.s3.putObject({ Bucket, Key: "key", Body: "text" });
     const { autoPurge, storeLevel } = await server.json("status");
-    expect(storeLevel).toBeLessThanOrEqual(2);
+    if (store === "older") expect(storeLevel).toBeLessThanOrEqual(2);
     return { autoPurge, saysSo: server.log().includes(OFF) };
   };
   const [on, off] = [true, false].map((autoPurge) => ({ autoPurge, saysSo: false }));
   expect(await started()).toEqual({ autoPurge: true, saysSo: true });
   expect(await started()).toEqual(on);
+  // Only a store that an older release has founded can go back to it.
+  store = "older";
+  expect(await started([], releaseOf(RELEASE_0_3_0.commit))).toEqual(off);
+  expect(await started(["--auto-purge", "on"])).toEqual(on);
   expect(await started([], releaseOf(RELEASE_0_3_0.commit))).toEqual(off);
   expect(await started()).toEqual(off);
   expect(await started(["--auto-purge", "on"])).toEqual(on);

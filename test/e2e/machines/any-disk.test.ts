@@ -1,7 +1,7 @@
 /** The further SuperNodes of a single machine: how they come and go, and that stale ones never lead. */
 import { expect, test } from "bun:test";
 import { builtBinary, until } from "../../support/harness.ts";
-import { RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_7_0, RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
 import { statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -18,6 +18,7 @@ function withDisks(count: number, name: string, run: (store: SeveralDisks, netwo
 
 withDisks(3, "voters that a recovery has removed during a rollback never lead", async (store) => {
   const { machine } = store;
+  await machine.foundWith(releaseOf(RELEASE_0_8_0.commit), store.list);
   await store.create();
   const [{ token }] = await machine.rows(["token", "create", "--name", "anna", "--role", "reader"]);
   await machine.ok(["ls", "/", "--supernode", token]);

@@ -1,7 +1,7 @@
 /** A store on several disks tolerates as many failed disks as its first start has printed. */
 import { expect, test } from "bun:test";
 import { builtBinary } from "../../support/harness.ts";
-import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_8_0, RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
@@ -46,6 +46,7 @@ test.if(WITH_MACHINES)("a store with five SuperNodes goes back to 0.8.0, with or
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 5);
   const { machine } = store;
+  await machine.foundWith(releaseOf(RELEASE_0_9_0.commit), [...store.list, "--quorum", "majority,n=5"]);
   await store.create("--quorum", "majority,n=5");
   await store.untilWhole(5);
 

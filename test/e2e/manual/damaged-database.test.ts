@@ -7,7 +7,7 @@ import { block } from "../../install/shell.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { expectTranscript } from "../../support/transcript.ts";
 import { freePorts } from "../typed.ts";
@@ -15,8 +15,8 @@ import { freePorts } from "../typed.ts";
 const PAGE = "docs/operations/damaged-database.md";
 const temporary = temporaryDirs();
 
-/** A stopped store with a backup, which lacks only draft.txt. */
-async function savedStore(disks: number) {
+/** A stopped store with a backup, which lacks only draft.txt. `founder` is an earlier release that founds a store with one disk. */
+async function savedStore(disks: number, founder?: string) {
   const home = temporary();
   for (let disk = 1; disk <= disks; disk++) mkdirSync(join(home, `d${disk}`));
   const flags = ["--port", String(await freePorts())];
@@ -55,6 +55,7 @@ async function savedStore(disks: number) {
       await run("qdfs cat /photos/cat.jpg | cmp - new; qdfs cat /photos/cat.jpg@1 | cmp - old; qdfs user ls | grep viewer");
     },
   };
+  if (founder !== undefined) await foundWith(founder, join(home, "d1"), flags, { HOME: home });
   await using _ = await store.start();
   await until(async () => (await shell("qdfs status --json").text()).includes('"state":"ok"'), "the store is healthy");
   await run(`
@@ -67,7 +68,7 @@ async function savedStore(disks: number) {
 }
 
 test.if(LONG)("damaged records are restored or given up, and 0.8.0 can run afterwards", async () => {
-  const store = await savedStore(1);
+  const store = await savedStore(1, releaseOf(RELEASE_0_8_0.commit));
   store.damageHeads("d1", ["/photos/cat.jpg", "/photos/draft.txt"]);
   {
     await using server = await store.start();

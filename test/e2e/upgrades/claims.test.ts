@@ -7,7 +7,7 @@ import { policyOf, statement } from "../../host/minio/writer.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();
@@ -17,6 +17,7 @@ test.if(LONG)(
   async () => {
     const [directory, file] = [newDir(), join(newDir(), "policy.json")];
     writeFileSync(file, JSON.stringify(policyOf(statement("Allow", "*", "*"), statement("Deny", "*", `docs/\${jwt:sub}/*`))));
+    await foundWith(releaseOf(RELEASE_0_4_0.commit), directory);
     const keys = [];
     const statusesWith = async (binary: string, ...commands: string[][]): Promise<number[]> => {
       await using server = await launch(directory, ["--bucket", "docs"], binary);

@@ -8,6 +8,7 @@ import type { S3 } from "@aws-sdk/client-s3";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
+import { foundWith } from "../../support/qdfs-server.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 function temporary() {
@@ -17,6 +18,7 @@ function temporary() {
 
 test.if(LONG)("release 0.4.0 collects the source, and still reads and completes copies that share its chunks", async () => {
   using directory = temporary();
+  await foundWith(releaseOf(RELEASE_0_4_0.commit), directory.path);
   const Body = randomBytes(12 * MIB);
   const begin = async (s3: S3, Key: string) => {
     const upload = { Bucket, Key, UploadId: (await s3.createMultipartUpload({ Bucket, Key })).UploadId };
@@ -43,6 +45,7 @@ test.if(LONG)("release 0.4.0 collects the source, and still reads and completes 
 
 test.if(LONG)("both releases list the same versions, also of objects that the other one has changed", async () => {
   using directory = temporary();
+  await foundWith(releaseOf(RELEASE_0_4_0.commit), directory.path);
   const versions = async (s3: S3) => (await s3.listObjectVersions({ Bucket })).Versions;
   let listed: Awaited<ReturnType<typeof versions>>;
   {

@@ -5,11 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
+import { foundWith } from "../../support/qdfs-server.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 test.if(LONG)("no S3 request deletes the past, and release 0.4.0 goes on keeping it", async () => {
   const directory = mkdtempSync(join(tmpdir(), "qdfs-keep-"));
   using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) };
+  await foundWith(releaseOf(RELEASE_0_4_0.commit), directory);
   const Key = "a";
   const overwrite = async ({ s3 }) => {
     for (let count = 0; count < 25; count += 1) await s3.putObject({ Bucket, Key, Body: "x" });

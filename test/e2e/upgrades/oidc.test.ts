@@ -10,7 +10,7 @@ import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -44,6 +44,7 @@ test.if(LONG)("all processes of a port accept sessions until they are revoked, a
   using remote = await providerWithTls(certs);
   const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL: remote.configUrl, MINIO_IDENTITY_OPENID_CLIENT_ID: "qdfs" };
   const results = (endpoint, keys) => Promise.all(keys.map((key) => tryKey(endpoint, key)));
+  await foundWith(old, root);
   const sessions = [];
   {
     await using server = await start(root, ["--certs-dir", certs, "--gateways", "2"], builtBinary(), variables);
@@ -103,6 +104,7 @@ test.if(LONG)("the record of sign-ins disturbs no server of release 0.5.0, and o
     const text = await server.run(builtBinary(), "user", "ls", "--sign-ins", "--json").text();
     return (text.match(/(?<="loginName":")\w+/g) ?? []).join();
   };
+  await foundWith(old, root);
   const sessions = [];
   {
     await using server = await start(root, ["--oidc", file], builtBinary());

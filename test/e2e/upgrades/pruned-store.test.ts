@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 
 const SECRET = "secret-of-all";
@@ -29,6 +29,7 @@ test.if(LONG)("release 0.6.0 brings back nothing that was pruned, and pruning go
     }
     return { readers, log: server.log() };
   };
+  await foundWith(old, join(dir.path, "data"));
   await start(current, PRUNE, ["anna", "bert"]);
   expect((await start(current, PRUNE, ["anna"])).readers).toEqual(["anna"]);
   expect(await start(old, PRUNE, ["anna"])).toEqual({

@@ -4,13 +4,14 @@ import { send } from "../../host/minio/requests.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
-import { launch } from "../../support/qdfs-server.ts";
+import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();
 
 test.if(LONG)("release 0.8.0 changes records that have checksums, and no scrub takes that for damage", async () => {
   const directory = newDir();
+  await foundWith(releaseOf(RELEASE_0_8_0.commit), directory);
   for (const [round, binary] of [builtBinary(), releaseOf(RELEASE_0_8_0.commit), builtBinary()].entries()) {
     await using server = await launch(directory, ["--bucket", "docs"], binary);
     const env = { HOME: `${directory}/.qdfs/home`, QDFS_SUPERNODE: (await server.ready).supernode };

@@ -11,7 +11,7 @@ import { ServedS3 } from "../../frontends/s3/served.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { releaseOf } from "../../support/old-release.ts";
-import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
+import { foundWith, launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { Deployment } from "./deployment.ts";
 import { type Access, send } from "./requests.ts";
@@ -183,6 +183,7 @@ async function recordAnswers(server: Access): Promise<readonly string[]> {
 
 test.if(LONG)("with automatic encryption, qdfs answers as MinIO does, and can go back to 0.7.0", async () => {
   const [root, variables] = [newDir(), { ...KEY, MINIO_KMS_AUTO_ENCRYPTION: "on" }];
+  await foundWith(releaseOf("4a808ecf"), root, [], variables);
   {
     await using minio = await startMinio(newDir(), { variables });
     await using server = await launch(root, [], builtBinary(), variables);

@@ -187,6 +187,20 @@ test("only an edit of --storage replaces a stronger code", async () => {
   expect(await declare("f", 2, 1)).toBe("set");
 });
 
+test("--storage is applied after an interrupted first start, but not to a store that has files", async () => {
+  const { client } = shared.target;
+  const status = await client.status();
+  using _map = spyOn(client, "refreshMap").mockResolvedValue({ ...shared.client.map, storeLevel: 6, storage: null });
+  using statuses = spyOn(client, "status");
+  const declare = async (name: string, files: number): Promise<string> => {
+    statuses.mockResolvedValue({ ...status, files });
+    const starter = prepareStart(name);
+    await provisionStorage(starter, { k: 2, m: 2 }, async () => starter.said.push("set"));
+    return starter.said.join();
+  };
+  expect([await declare("empty", 0), await declare("used", 1)]).toEqual(["set", expect.stringContaining("cannot tell")]);
+});
+
 for (const kind of ["with", "without"])
   test.if(LONG || kind === "with")(`after the restore of a backup ${kind} the record, the old flags are no edit`, async () => {
     await using old = await startProvisioned();

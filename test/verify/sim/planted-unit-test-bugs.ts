@@ -590,6 +590,14 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: "test/datanode/membership/store-level.test.ts",
   },
   {
+    name: "store-upgraded-unasked",
+    wrong: "the first use of a feature raises the store to a level that needs the administrator's command (P45)",
+    edits: [
+      { file: "src/core/cluster/levels/store-level.ts", find: "FIRST_USE_LEVEL_MAX = 5", replace: "FIRST_USE_LEVEL_MAX = 6" },
+    ],
+    test: "test/supernode/upgrade-store.test.ts",
+  },
+  {
     name: "store-level-without-a-fence",
     wrong: "a coordinator that missed the map with a new store level changes files (P45)",
     edits: [

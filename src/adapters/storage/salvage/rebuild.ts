@@ -1,7 +1,7 @@
 /** Fills a new database from a damaged one, and finds out what is lost. It changes no file of the store. */
 import { existsSync } from "node:fs";
 import { formatCount } from "../../../core/base/units.ts";
-import { STORE_LEVEL, storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
+import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { roleForRegister } from "../../../core/register/holdings.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import type { DataDir } from "../data-dir.ts";
@@ -39,7 +39,8 @@ export interface Rebuilt {
   /** The reasons for which the list of losses may be incomplete. */
   readonly unknown: string[];
   readonly notes: string[];
-  readonly storeLevel: number;
+  /** Undefined if the cluster map is lost. */
+  readonly storeLevel: number | undefined;
 }
 
 export async function rebuild(parts: RebuildParts): Promise<Rebuilt> {
@@ -84,7 +85,7 @@ export async function rebuild(parts: RebuildParts): Promise<Rebuilt> {
     notes.push(
       "A SuperNode's directory was not given with --supernode-dir. If its listings show lost files, stop it, and delete its catalogue.db and catalogue.db-wal",
     );
-  return { records: copier.records, losses, hasLostSettings, unknown, notes, storeLevel: map ? storeLevelOf(map) : STORE_LEVEL };
+  return { records: copier.records, losses, hasLostSettings, unknown, notes, storeLevel: map && storeLevelOf(map) };
 }
 
 async function scanAll(

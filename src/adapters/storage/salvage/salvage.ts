@@ -6,6 +6,7 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatSize } from "../../../core/base/units.ts";
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { isReplica, replicasOf } from "../../../core/cluster/map/map.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
@@ -105,7 +106,7 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
   const { dataDir, dryRun } = options;
   const path = dataDir.file("node.db");
   using source = new DamagedDatabase(path, dataDir.key, LARGE_PAGE_BYTES);
-  refuseForeign(dataDir, source);
+  const markedLevel = checkHeader(dataDir, source);
   const sizeBytes = source.pages.count * source.pages.pageBytes;
   const isElsewhere = statSync(keepIn).dev !== statSync(dataDir.path).dev;
   requireRoom(keepIn, rewriteRoomBytes(sizeBytes * (isElsewhere ? 2 : 1 + SCRATCH_SHARE)), ROOM_HINT);
@@ -131,7 +132,7 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
       writeFlushed(join(original, LOSS_LIST), "w", (file) => {
         for (const [loss] of losses()) writeFileSync(file, `${loss}\n`);
       });
-    bench.finish(storeLevel);
+    bench.finish(storeLevel ?? markedLevel ?? STORE_LEVEL);
     remove(join(work, "scratch.db"));
     if (isElsewhere) {
       const oldBytes = statSync(path).size + (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0);
@@ -145,15 +146,19 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
   return { ...rebuilt, changed: false, needs, original };
 }
 
-/** Refuses the database of a newer release or of another disk. An implausible format or one wrong digit is damage. */
-function refuseForeign({ identity: { diskId }, path }: DataDir, { pages }: DamagedDatabase): void {
+/**
+ * Refuses the database of a newer release or of another disk. An implausible format or one wrong digit is damage. Returns the store
+ * level with which the database is marked, or undefined if the mark is damaged.
+ */
+function checkHeader({ identity: { diskId }, path }: DataDir, { pages }: DamagedDatabase): number | undefined {
   const owner = String(rowsOf(pages, "meta").find(([name]) => name === "disk")?.[1]);
   if (/^[0-9a-f]{16}$/.test(owner) && [...owner].filter((digit, at) => digit !== diskId[at]).length > 1)
     throw new QdfsError("DATA_DIR_UNUSABLE", `the node.db in ${path} belongs to disk ${owner}, not to disk ${diskId}`, { path });
   const format = pages.read(1).readUInt32BE(FORMAT_OFFSET);
-  const isPlausible =
-    owner === diskId && format < 10_000 && format % 100 >= NODE_MIGRATIONS.length && format % 100 < 2 * NODE_MIGRATIONS.length;
-  if (isPlausible) refuseNewerFormat(join(path, "node.db"), format, NODE_MIGRATIONS.length);
+  const isPlausible = format < 10_000 && format % 100 >= NODE_MIGRATIONS.length && format % 100 < 2 * NODE_MIGRATIONS.length;
+  if (!isPlausible) return undefined;
+  if (owner === diskId) refuseNewerFormat(join(path, "node.db"), format, NODE_MIGRATIONS.length);
+  return Math.min(Math.floor(format / 100), STORE_LEVEL);
 }
 
 /** A replica that has forgotten a write could form a quorum with one that has missed it. */

@@ -4,7 +4,8 @@
  * within a change of the cluster map. Code that can work without the feature asks `hasFeature`. Pure.
  *
  * The format level rises by itself once all servers are upgraded. Released clients refuse a format level above 4, so new features
- * use the store level, which rises when a feature is first used. The levels of released features must never change.
+ * use the store level, which rises when a feature is first used. From level 6 on, only an administrator's command raises it,
+ * and `requireFeature` and `withFeature` refuse with the name of that command. The levels of released features must never change.
  */
 import type { ClusterMap } from "../../wire/messages.ts";
 

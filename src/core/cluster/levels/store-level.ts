@@ -2,14 +2,14 @@
  * The store level: which fields of maps and heads the servers may write (P45). It binds servers only, because clients write
  * neither, and pass over fields that they do not know. Level 0 has no such fields. Pure.
  *
- * The level rises when a feature first needs it, so until then the servers can go back to the release before.
- * features.ts lists which feature needs which level.
+ * Up to level 5, the level rises when a feature first needs it. An existing store gets a higher one only from `UPGRADE_COMMAND`.
+ * Until then, the servers can go back to the release before. features.ts lists which feature needs which level.
  */
 
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
-import type { SuperNodeMember } from "../../wire/messages.ts";
+import type { StatusReply, SuperNodeMember } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
 import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
@@ -18,6 +18,12 @@ import { highestLevel, levelFor, type StoreFeature } from "./features.ts";
 
 /** The highest store level that this program knows. */
 export const STORE_LEVEL = highestLevel("storeLevel");
+/** The highest level to which the first use of a feature may raise a store. */
+const FIRST_USE_LEVEL_MAX = 5;
+/** The only command that raises an existing store to a higher level. */
+export const UPGRADE_COMMAND = "qdfs upgrade-store";
+/** What a store gives up with `STORE_LEVEL`. It continues a sentence. */
+export const NO_WAY_BACK = "the servers cannot go back to 0.9.0 or an earlier release";
 
 /** The store level in force, given a map; or the highest level that a server supports, given the server or its message. */
 export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number | undefined }): number {
@@ -71,14 +77,56 @@ export function withStoreLevel(map: ClusterMap, level: number): ClusterMap {
   return { ...map, storeLevel: level, partitions: map.partitions.map(renumbered) };
 }
 
-/** The map in which the feature may be used. @throws QdfsError WRONG_STATE: a member is too old */
+/**
+ * Throws if the store lacks this level, and only `UPGRADE_COMMAND` may raise it. `what` is as in `requireMembersKnow`.
+ * @throws QdfsError WRONG_STATE
+ */
+export function refuseImplicitUpgrade(map: ClusterMap, level: number, what: string): void {
+  if (level <= Math.max(FIRST_USE_LEVEL_MAX, storeLevelOf(map))) return;
+  const way = `An administrator can raise it with \`${UPGRADE_COMMAND}\`, after which ${NO_WAY_BACK}`;
+  throw new QdfsError("WRONG_STATE", `${what} once the store has level ${level}. ${way}`);
+}
+
+/** Like `withStoreLevel`, for the first use of a feature. @throws QdfsError WRONG_STATE, also like `refuseImplicitUpgrade` */
+export function withLevelOfFirstUse(map: ClusterMap, level: number): ClusterMap {
+  if (level <= STORE_LEVEL) refuseImplicitUpgrade(map, level, "this is possible");
+  return withStoreLevel(map, level);
+}
+
+/** The map in which the feature may be used. @throws QdfsError like `withLevelOfFirstUse` */
 export function withFeature(map: ClusterMap, feature: StoreFeature): ClusterMap {
-  return withStoreLevel(map, levelFor(feature));
+  return withLevelOfFirstUse(map, levelFor(feature));
+}
+
+/** The names of the servers that keep `UPGRADE_COMMAND` from working. The map does not have the level of a single SuperNode. */
+export function serversBlockingUpgrade(map: ClusterMap, { supernodes = [] }: StatusReply): readonly string[] {
+  const unlisted = map.members?.length ? [] : supernodes.filter((one) => storeLevelOf(one) < STORE_LEVEL);
+  return [...unlisted.map(({ number }) => superNodeName(number)), ...serversBelow(map, STORE_LEVEL)];
+}
+
+/** The refusal of `UPGRADE_COMMAND`, while these servers are too old. */
+export function upgradeRefusal(level: number, servers: readonly string[]): QdfsError {
+  const why = `store level ${level} needs a newer qdfs on ${andList(servers)}`;
+  const hint =
+    "upgrade and start these servers, and then run the command again. A server that is down counts with its last release";
+  return new QdfsError("WRONG_STATE", `${why}. Nothing was changed`, { nodes: servers, hint });
+}
+
+/** The map after `UPGRADE_COMMAND`. @throws QdfsError WRONG_STATE: a server is too old */
+export function withUpgrade(map: ClusterMap, level: number): ClusterMap {
+  const servers = level > storeLevelOf(map) ? serversBelow(map, level) : [];
+  if (servers.length > 0) throw upgradeRefusal(level, servers);
+  return withStoreLevel(map, level);
 }
 
 /** Whether `withStoreLevel` would raise the level. */
 export function canRaiseStoreLevel(map: ClusterMap, level: number): boolean {
   return level > storeLevelOf(map) && level <= STORE_LEVEL && serversBelow(map, level).length === 0;
+}
+
+/** The map of a new store, with the highest level if all its servers support that. */
+export function withFoundingLevel(map: ClusterMap): ClusterMap {
+  return canRaiseStoreLevel(map, STORE_LEVEL) ? withStoreLevel(map, STORE_LEVEL) : map;
 }
 
 /**

@@ -2980,6 +2980,40 @@ function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
   return m;
 }
 function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
+function readUpgradeStoreRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { level: 0, dryRun: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.level = r.uint32(); break;
+      case 16: m.dryRun = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeUpgradeStoreRequest(w: DirectWriter, m: Message): void {
+  if (m.level != null) w.uint32(8).uint32(m.level);
+  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
+}
+function readUpgradeStoreReply(r: StrictReader, outer: number): Message {
+  const m: Message = { levelBefore: 0, level: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.levelBefore = r.uint32(); break;
+      case 16: m.level = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeUpgradeStoreReply(w: DirectWriter, m: Message): void {
+  if (m.levelBefore != null) w.uint32(8).uint32(m.levelBefore);
+  if (m.level != null) w.uint32(16).uint32(m.level);
+}
 function readRequireEncryptionRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
@@ -4593,7 +4627,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.storage != null) { w.uint32(322).fork(); writeStorageStatus(w, m.storage); w.ldelim(); }
 }
 function readSuperNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false, workers: [] };
+  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false, storeLevel: 0, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4606,6 +4640,7 @@ function readSuperNodeStatus(r: StrictReader, outer: number): Message {
       case 58: m.version = r.string(); break;
       case 64: m.mapVersion = r.uint64(); break;
       case 72: m.leaving = r.bool(); break;
+      case 80: m.storeLevel = r.uint32(); break;
       case 642: m.workers.push(readWorkerReport(r, r.enter())); break;
       default: r.skip(tag);
     }
@@ -4623,6 +4658,7 @@ function writeSuperNodeStatus(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(58).string(m.version);
   if (m.mapVersion != null) w.uint32(64).uint64(m.mapVersion);
   if (m.leaving != null) w.uint32(72).bool(m.leaving);
+  if (m.storeLevel != null) w.uint32(80).uint32(m.storeLevel);
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
 }
 function readInsecure(r: StrictReader, outer: number): Message {
@@ -6369,6 +6405,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   SetSecurityReply: { read: readSetSecurityReply, write: writeSetSecurityReply },
   RaiseStoreLevelRequest: { read: readRaiseStoreLevelRequest, write: writeRaiseStoreLevelRequest },
   RaiseStoreLevelReply: { read: readRaiseStoreLevelReply, write: writeRaiseStoreLevelReply },
+  UpgradeStoreRequest: { read: readUpgradeStoreRequest, write: writeUpgradeStoreRequest },
+  UpgradeStoreReply: { read: readUpgradeStoreReply, write: writeUpgradeStoreReply },
   RequireEncryptionRequest: { read: readRequireEncryptionRequest, write: writeRequireEncryptionRequest },
   RequireEncryptionReply: { read: readRequireEncryptionReply, write: writeRequireEncryptionReply },
   Account: { read: readAccount, write: writeAccount },

@@ -267,6 +267,13 @@ test("the database of a newer release or of another disk is refused, but a flipp
   }
 });
 
+test.each([5, 6])("a database that has lost its map keeps the mark of store level %d", async (storeLevel) => {
+  using store = await filled("plain", { ...ONLY_DISK, storeLevel });
+  store.sql("DELETE FROM meta WHERE name = 'map'");
+  await salvaged(store.disk, CONSENT);
+  expect(Math.floor(store.sql("PRAGMA user_version")[0][0] / 100)).toBe(storeLevel);
+});
+
 test("if page 1 and other pages are destroyed, the list of losses is not called complete", async () => {
   using store = await filled();
   const pages = store.sql(

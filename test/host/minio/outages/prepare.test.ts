@@ -11,7 +11,7 @@ import { freePort } from "../../../../src/tools/free-port.ts";
 import { startMinio } from "../../../frontends/s3/minio/server.ts";
 import { builtBinary, bytesOf, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
-import { RELEASE_0_8_0, releaseOf } from "../../../support/old-release.ts";
+import { RELEASE_0_9_0, releaseOf } from "../../../support/old-release.ts";
 import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
 import { SEED } from "../../../support/seed.ts";
 import { type SpawnedServer, spawnServer } from "../../../support/spawn-server.ts";
@@ -174,14 +174,18 @@ describe.if(LONG && process.platform === "linux").each([1, 4])(`after preparing 
     await trial.expectMoved(server);
   });
 
-  test("release 0.8.0 makes the whole move", async () => {
+  test("a preparation of release 0.9.0 is completed, and the store can go back", async () => {
     const trial = new Trial(driveCount);
     const start = await trial.starter();
     await trial.runMinio(async (minio) => {
-      await using run = await start(["--prepare"]);
+      await using run = await start(["--prepare"], releaseOf(RELEASE_0_9_0.commit));
       await trial.expectPrepared(minio, run);
     });
-    await using server = await start([], releaseOf(RELEASE_0_8_0.commit));
+    {
+      await using moved = await start();
+      await moved.ready;
+    }
+    await using server = await start([], releaseOf(RELEASE_0_9_0.commit));
     await server.ready;
     await trial.expectMoved(server);
   });

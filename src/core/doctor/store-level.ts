@@ -1,0 +1,33 @@
+/** Names the command that raises the store level, if this store would gain from it. */
+import { hasFeature, type StoreFeature } from "../cluster/levels/features.ts";
+import { NO_WAY_BACK, serversBlockingUpgrade, UPGRADE_COMMAND } from "../cluster/levels/store-level.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+
+interface Gain {
+  readonly feature: StoreFeature;
+  readonly helps: (observations: Observations) => boolean;
+  readonly what: string;
+}
+
+const GAINS: readonly Gain[] = [
+  {
+    feature: "fingerprintedStripes",
+    helps: ({ map }) => map.storage?.directShards === true,
+    what: "direct shards would take less CPU time, and their parity would be checked before a put is acknowledged",
+  },
+];
+
+export function storeLevelFindings(observations: Observations): readonly DoctorFinding[] {
+  const { map, status } = observations;
+  if (status === undefined || serversBlockingUpgrade(map, status).length > 0) return [];
+  const gains = GAINS.filter(({ feature, helps }) => !hasFeature(map, feature) && helps(observations));
+  if (gains.length === 0) return [];
+  return [
+    finding("store-upgrade", "note", "this store does not use the newest formats yet", {
+      count: 1,
+      examples: gains.map(({ what }) => what),
+      fix: [`${UPGRADE_COMMAND}   # afterwards, ${NO_WAY_BACK}`],
+    }),
+  ];
+}
