@@ -606,7 +606,8 @@ export class Client implements FileClient {
    * the store level if the feature needs that, after which no server can go back to an older release.
    * `what` begins the error message, as in "a bucket can have a policy".
    * `reachMs`: how long to look for a SuperNode.
-   * @throws QdfsError WRONG_STATE: a server must be upgraded first, or the feature needs `upgradeStore`; CLUSTER_UNREACHABLE, ACCESS_DENIED
+   * @throws QdfsError WRONG_STATE: a server must be upgraded first, or the feature needs `upgradeStore`; CLUSTER_UNREACHABLE,
+   * ACCESS_DENIED
    */
   async requireFeature(feature: Feature, what: string, reachMs?: number): Promise<void> {
     await requireFeature(this.#ports, feature, what, reachMs);

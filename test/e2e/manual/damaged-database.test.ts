@@ -15,7 +15,7 @@ import { freePorts } from "../typed.ts";
 const PAGE = "docs/operations/damaged-database.md";
 const temporary = temporaryDirs();
 
-/** A stopped store with a backup, which lacks only draft.txt. `founder` is an earlier release that founds a store with one disk. */
+/** A stopped store with a backup, which lacks only draft.txt. An earlier release can be the `founder` of a single disk. */
 async function savedStore(disks: number, founder?: string) {
   const home = temporary();
   for (let disk = 1; disk <= disks; disk++) mkdirSync(join(home, `d${disk}`));

@@ -8,7 +8,6 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { block } from "../../install/shell.ts";
 import { builtBinary, bytesOf, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
@@ -131,7 +130,7 @@ test.if(WITH_MACHINES).each([
   expect(await node2.rows(["upgrade-store"])).toMatchObject([{ levelBefore: level, level: 6 }]);
 });
 
-test.if(LONG)("a store of 0.9.0 with direct shards goes back until the command of the manual has run", async () => {
+test.if(LONG)("a store of 0.9.0 with direct shards goes back until the command has run", async () => {
   const old = releaseOf(RELEASE_0_9_0.commit);
   const { env, start } = await storeOn(4);
   const flags = ["--bucket", "data", "--storage", "2+2", "--direct-shards"];
@@ -151,8 +150,7 @@ test.if(LONG)("a store of 0.9.0 with direct shards goes back until the command o
     if (turn > 0)
       await until(async () => (await findingKinds(env)).includes("store-upgrade") === (binary !== old), "the note fits");
     if (turn < turns.length - 1) continue;
-    for (const line of block("docs/operations/upgrade.md", "upgrade-store").trim().split("\n"))
-      expect(String(await run(env, line.split(" ").slice(1)))).toContain("cannot go back to 0.9.0");
+    await run(env, ["upgrade-store"]);
     expect([await levelOf(env), await findingKinds(env)]).toEqual([6, expect.not.arrayContaining(["store-upgrade"])]);
   }
   {

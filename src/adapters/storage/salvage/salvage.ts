@@ -147,8 +147,8 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
 }
 
 /**
- * Refuses the database of a newer release or of another disk. An implausible format or one wrong digit is damage. Returns the store
- * level with which the database is marked, or undefined if the mark is damaged.
+ * Refuses the database of a newer release or of another disk. An implausible format or one wrong digit is damage. Returns the
+ * store level with which the database is marked, or undefined if the mark is damaged.
  */
 function checkHeader({ identity: { diskId }, path }: DataDir, { pages }: DamagedDatabase): number | undefined {
   const owner = String(rowsOf(pages, "meta").find(([name]) => name === "disk")?.[1]);

@@ -62,7 +62,7 @@ const FEATURES = {
   strictBuckets: { scale: "storeLevel", level: 4 },
   /** A bucket can have the setting `dropsLeadingSlashes`, which the gateway of an older server would ignore. */
   leadingSlashes: { scale: "storeLevel", level: 5 },
-  /** A directly written stripe is checked by linear fingerprints before the acknowledgement, and stores them instead of SHA-256. */
+  /** A direct stripe is checked by linear fingerprints before the acknowledgement, and stores them instead of SHA-256. */
   fingerprintedStripes: { scale: "storeLevel", level: 6 },
   /** Content up to a higher limit than 64 KiB is stored in the head. */
   largeInline: { scale: "storeLevel", level: 6 },
