@@ -11,6 +11,7 @@ import { olderServerError } from "../core/cluster/levels/store-level.ts";
 import { GENERATION_MAX } from "../core/cluster/map/generation.ts";
 import { isReplica, partitionOf } from "../core/cluster/map/map.ts";
 import { authorFor, claimedAuthor } from "../core/cluster/user-authors.ts";
+import { isParityKey, PARITY_KEY_DIGITS } from "../core/erasure/parity-fingerprint.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -48,6 +49,7 @@ import {
   type Share,
   type Take,
   type Version,
+  type VouchParity,
 } from "../core/wire/messages.ts";
 import { digestOfTicket, isShardName, isValidStripe } from "../core/wire/stripe.ts";
 
@@ -147,6 +149,12 @@ export function checkTake({ chunks }: Take): void {
 export function checkShards(shards: readonly string[], most: number = SHARDS_ASKED_MAX): void {
   if (shards.length > most) throw bad(`the request names ${shards.length} shards, but at most ${most} are allowed`);
   if (!shards.every(isShardName)) throw bad("a shard's name must consist of its chunk, a digest and a checksum");
+}
+
+/** @throws QdfsError BAD_REQUEST */
+export function checkVouchParity({ shard, key }: VouchParity): void {
+  checkShards([shard]);
+  if (!isParityKey(key)) throw bad(`the key of a parity fingerprint must have ${PARITY_KEY_DIGITS} hex digits`);
 }
 
 /** @throws QdfsError BAD_PATH, BAD_REQUEST */

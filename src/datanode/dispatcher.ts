@@ -28,6 +28,7 @@ import {
   checkShards,
   checkShare,
   checkTake,
+  checkVouchParity,
   olderCallerError,
   stampAuthor,
   validateBallot,
@@ -353,6 +354,12 @@ export class Dispatcher {
       vouch: {
         admit: ({ shards, verify, fingerprintKey }) => checkShards(shards, verify || fingerprintKey ? 1 : undefined),
         run: (vouch, reply) => this.#answerLater(parts.stripes.shards.answer(vouch), (vouched) => reply({ vouched }), reply),
+      },
+      parityKey: { run: (_, reply) => reply({ parityKey: { key: parts.stripes.parityKeys.own } }) },
+      vouchParity: {
+        admit: checkVouchParity,
+        run: (asked, reply) =>
+          this.#answerLater(parts.stripes.shards.vouchParity(asked), (vouchedParity) => reply({ vouchedParity }), reply),
       },
       needs: {
         admit: ({ shards }) => checkShards(shards),

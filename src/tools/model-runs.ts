@@ -221,6 +221,13 @@ const STRIPES: ModelRuns = {
     soundStripe("a writer lies while a replica joins", 'startWritingJoint("")', "stepWriter", "recorded", "taken over"),
     soundStripe("holders collect a writer's shards", 'startWritingJoint("")', "stepRecording", "recorded", "collected"),
     soundStripe("replicas agree on one stripe", 'startWriting("")', "stepResting", "wrong parity found", "result taken", "coded"),
+    soundStripe(
+      "fingerprints are checked (P68)",
+      'startWriting("")',
+      "stepReplacing",
+      "recorded as checked",
+      "wrong parity refused",
+    ),
     soundStripe("a writer forges a shard that moves", 'startMoving("")', "stepResting", "moved", "writer's stripe given up"),
     soundStripe("a writer forges a shard that is taken over", 'startChecked("")', "stepForging", "collected"),
   ],
@@ -256,6 +263,10 @@ const STRIPES: ModelRuns = {
     weakWriter("coded-beside-a-writers-stripe", "P58"),
     weakWriter("moved-to-a-forged-shard", "P58", "stepResting", "startMoving"),
     weakWriter("checked-at-other-holders", "P58", "stepResting", "startMoving"),
+    // P68
+    weakWriter("fingerprints-not-compared", "P58"),
+    weakWriter("checked-with-k-fingerprints", "P58"),
+    weakWriter("fingerprint-outlasts-its-shard", "P58", "stepReplacing"),
   ],
 };
 

@@ -2,8 +2,9 @@
  * Stores one chunk as shards, without copies (P57). The writer encodes the chunk and sends each shard to its holder. When all
  * holders have confirmed, it sends the stripe to the chunk's replicas. The chunk is durable when W of them have recorded it.
  *
- * After a failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left. Only a writer that
- * saves space first sends the same shards again, if a holder asks it to wait or the replicas have not recorded them.
+ * After a failure, a long silence or a refusal of its parity (P68), the chunk is sent as copies, and the DataNodes collect the
+ * shards that are left. Only a writer that saves space first sends shards again, if a holder asks it to wait or the replicas
+ * have not recorded them.
  */
 
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
@@ -11,11 +12,10 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
-import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { type Code, codeFor, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
-import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import { type EncodedStripe, encodeStripe, shardsMatchChunk } from "../../core/erasure/encode-stripe.ts";
+import { FREEING_WAIT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
@@ -23,10 +23,16 @@ import { type ClusterMap, NodeState, type Stripe } from "../../core/wire/message
 import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+import type { TransferLimits } from "./transfer-limits.ts";
 
-/** A writer that saves space waits this long for a slow disk, before it sends copies. */
-const SAVING_STRAGGLE_MS = 60_000;
-/** A holder that happens to scan for unneeded shards deletes those whose stripe has not reached a replica yet (P42). */
+/** A node that lags behind the others is given up when it has stored nothing for this client for this long. */
+const SILENCE_MS = 2_500;
+/**
+ * A node is given up after lagging for this long, even if it is busy with other shards. A writer that saves space always waits so
+ * long.
+ */
+const LAG_MS_MAX = 60_000;
+/** A holder may delete a shard that has waited long for its stripe (P42), and replicas refuse wrong parity (P68). */
 const SAVING_ATTEMPTS = 3;
 
 export interface ShardTarget {
@@ -39,7 +45,7 @@ export interface ShardTarget {
 /** How a chunk is written as shards. Undefined if it has to be written as copies. */
 export function shardTargetOf(
   map: ClusterMap,
-  stores: ChunkStores,
+  { stores, limits }: DirectPutPorts,
   put: ChunkToPut,
   savesSpace = false,
 ): ShardTarget | undefined {
@@ -47,7 +53,7 @@ export function shardTargetOf(
   if (code === undefined || put.configuration.sets.length > 1) return undefined;
   const holders = shardHoldersOf(map, chunkPartitionOf(map, put.chunk));
   const isAway = (node: NodeNumber): boolean =>
-    savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.isDoubtful(node);
+    savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.lags(node) || limits.holderHistory.hasFailed(node);
   const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !isAway(node);
   return holders.length > 0 && holders.every(isReady) ? { code, holders, savesSpace } : undefined;
 }
@@ -55,8 +61,7 @@ export function shardTargetOf(
 export interface DirectPutPorts {
   readonly stores: ChunkStores;
   readonly runtime: Runtime;
-  /** Memory for parity shards. */
-  readonly buffers: BufferPool;
+  readonly limits: TransferLimits;
 }
 
 /** The outcome of a request to one node. `error` is set only for a bug. */
@@ -73,8 +78,6 @@ export class DirectPut implements StoringChunk {
   readonly #put: ChunkToPut;
   readonly #startedMs: number;
   readonly #savesSpace: boolean;
-  /** How long the last holders and replicas may lag behind the others. */
-  readonly #straggleMs: number;
   /** Aborts the transfers of shards. An aborted transfer may still read its buffer. */
   readonly #abort = new AbortController();
   #copies: ChunkPut | undefined;
@@ -85,7 +88,6 @@ export class DirectPut implements StoringChunk {
     this.#ports = ports;
     this.#put = put;
     this.#savesSpace = target.savesSpace;
-    this.#straggleMs = target.savesSpace ? SAVING_STRAGGLE_MS : CHUNK_STRAGGLE_MS;
     this.#startedMs = ports.runtime.clock.monotonicMs();
     this.durable = this.#store(target);
     const ended = async (): Promise<boolean> => ((await this.#copies?.ended) ?? true) && !this.#abort.signal.aborted;
@@ -125,7 +127,7 @@ export class DirectPut implements StoringChunk {
 
   /** Resolves with true if the chunk is durable. If a holder fails, the transfers are aborted. */
   async #storeShards({ code, holders }: ShardTarget, ticket: string): Promise<boolean> {
-    const { buffers } = this.#ports;
+    const buffers = this.#ports.limits.parityBuffers;
     const { bytes, checksum } = this.#put;
     const taken: Uint8Array[] = [];
     const allocate = (sizeBytes: number): Uint8Array<ArrayBuffer> => {
@@ -135,15 +137,16 @@ export class DirectPut implements StoringChunk {
     };
     const encoded = encodeStripe(bytes, code, { allocate, checksum, digest: digestOfTicket(ticket) });
     const stripe = { ...encoded.stripe, holders };
-    const isSent = await this.#sendShards({ ...encoded, stripe }, ticket);
-    if (isSent) for (const buffer of taken) buffers.give(buffer);
-    else this.#abort.abort();
+    // If the chunk has changed in memory, its copies are refused, too, and the put fails.
+    const isSent = shardsMatchChunk(encoded, bytes) && (await this.#sendShards({ ...encoded, stripe }, ticket));
+    if (!isSent) this.#abort.abort();
+    for (const buffer of taken) isSent ? buffers.give(buffer) : buffers.abandon(buffer);
     return isSent && (await this.#record(stripe, ticket));
   }
 
   /** Resolves with true if all holders have their shards on disk, and with false as soon as one fails or is late. */
   async #sendShards({ stripe, shards }: EncodedStripe, ticket: string): Promise<boolean> {
-    const { runtime, stores } = this.#ports;
+    const { limits, runtime, stores } = this.#ports;
     const { chunk, owner } = this.#put;
     const outcomes = new EventQueue<Outcome>(runtime.timers);
     for (const [place, bytes] of shards.entries()) {
@@ -151,21 +154,22 @@ export class DirectPut implements StoringChunk {
       this.#whenHolderHasRoom(() =>
         stores.put(node, shard, owner, bytes, checksumOfShard(shard), this.#abort.signal, ticket),
       ).then(
-        () => outcomes.push({ node, isDone: true }),
+        () => this.#noteOutcome(outcomes, { node, isDone: true }),
         (error: unknown) => {
           runtime.log.debug("a shard was not stored", { node, shard, why: messageOf(error) });
+          if (!this.#abort.signal.aborted) limits.holderHistory.noteFailure(node);
           outcomes.push({ node, isDone: false, ...(!isOperatingFailure(error) && { error }) });
         },
       );
     }
     const pending = new Set(stripe.holders);
-    let deadlineMs = Number.POSITIVE_INFINITY;
+    let lagsSinceMs = Number.POSITIVE_INFINITY;
     while (pending.size > 0) {
-      const outcome = await this.#next(outcomes, deadlineMs);
+      const outcome = await this.#next(outcomes, pending, lagsSinceMs);
       if (outcome === undefined) for (const node of pending) stores.markLaggard(node);
       if (!outcome?.isDone) return false;
       pending.delete(outcome.node);
-      if (pending.size === stripe.m) deadlineMs = runtime.clock.monotonicMs() + this.#straggleMs;
+      if (pending.size === stripe.m) lagsSinceMs = runtime.clock.monotonicMs();
     }
     return true;
   }
@@ -186,28 +190,48 @@ export class DirectPut implements StoringChunk {
     const outcomes = new EventQueue<Outcome>(runtime.timers);
     const replicas = replicasOf(configuration);
     for (const node of replicas) {
-      stores.record(node, configuration, { chunk, path: owner, stripe, ticket }).then(
-        (isDone) => outcomes.push({ node, isDone }),
+      stores.record(node, configuration, { chunk, path: owner, stripe, ticket, shardsMatchChunk: true }).then(
+        (isDone) => this.#noteOutcome(outcomes, { node, isDone }),
         (error: unknown) => outcomes.push({ node, isDone: false, error }),
       );
     }
-    const recorded = new Set<NodeNumber>();
-    let deadlineMs = Number.POSITIVE_INFINITY;
-    for (const _ of replicas) {
-      const outcome = await this.#next(outcomes, deadlineMs);
+    const [pending, recorded] = [new Set(replicas), new Set<NodeNumber>()];
+    let lagsSinceMs = Number.POSITIVE_INFINITY;
+    while (pending.size > 0) {
+      const outcome = await this.#next(outcomes, pending, lagsSinceMs);
       if (outcome === undefined) return false;
+      pending.delete(outcome.node);
       if (outcome.isDone) recorded.add(outcome.node);
       if (reaches(configuration, writeNeed, recorded)) return true;
-      deadlineMs = Math.min(deadlineMs, runtime.clock.monotonicMs() + this.#straggleMs);
+      lagsSinceMs = Math.min(lagsSinceMs, runtime.clock.monotonicMs());
     }
     return false;
   }
 
-  /** The next outcome, or undefined if none comes before the deadline (monotonic). */
-  async #next(outcomes: EventQueue<Outcome>, deadlineMs: number): Promise<Outcome | undefined> {
-    const outcome = await outcomes.next(Math.max(0, deadlineMs - this.#ports.runtime.clock.monotonicMs()));
+  #noteOutcome(outcomes: EventQueue<Outcome>, outcome: Outcome): void {
+    if (outcome.isDone) this.#ports.limits.holderHistory.noteAnswer(outcome.node);
+    outcomes.push(outcome);
+  }
+
+  /** The next outcome, or undefined if the pending nodes are given up. They lag behind the others since `lagsSinceMs`. */
+  async #next(
+    outcomes: EventQueue<Outcome>,
+    pending: ReadonlySet<NodeNumber>,
+    lagsSinceMs: number,
+  ): Promise<Outcome | undefined> {
+    const leftMs = (): number => this.#deadlineMs(pending, lagsSinceMs) - this.#ports.runtime.clock.monotonicMs();
+    let outcome = await outcomes.next(Math.max(0, leftMs()));
+    while (outcome === undefined && leftMs() > 0) outcome = await outcomes.next(leftMs());
     if (outcome?.error === undefined) return outcome;
     this.#abort.abort();
     throw outcome.error;
+  }
+
+  /** When the pending nodes are given up, monotonic. Each shard that they store for other chunks postpones it. */
+  #deadlineMs(pending: ReadonlySet<NodeNumber>, lagsSinceMs: number): number {
+    const latestMs = lagsSinceMs + LAG_MS_MAX;
+    if (this.#savesSpace) return latestMs;
+    const answeredAtMs = Math.min(...[...pending].map((node) => this.#ports.limits.holderHistory.answeredAtMs(node)));
+    return Math.min(latestMs, Math.max(lagsSinceMs, answeredAtMs) + SILENCE_MS);
   }
 }

@@ -21,7 +21,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { areIntact, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { Blocks, ReadBlocks, Stripe } from "../../core/wire/messages.ts";
-import { checksumOfShard, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
+import { checksumOfShard, hasUsableShards, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -77,7 +77,7 @@ export async function readRange(ports: RangePorts, wanted: ChunkRange, buffers?:
     if (!isValidStripe(answer) || answer.sizeBytes !== wanted.sizeBytes || answer.checksum !== wanted.checksum)
       throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
     // Only the whole chunk shows whether a writer's shards match the file's head (P58).
-    if (answer.unchecked) throw new QdfsError("WRONG_STATE", "the shards of the chunk are not checked yet");
+    if (!hasUsableShards(answer)) throw new QdfsError("WRONG_STATE", "the shards of the chunk are not checked yet");
     const target = allocate(wanted.end + 1 - wanted.start);
     await new StripeRanges(ports, wanted.chunk, answer, node).fill(wanted.start, target);
     return target;

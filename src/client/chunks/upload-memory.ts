@@ -8,7 +8,7 @@
 
 import { Semaphore, type SlotRequest } from "../../core/base/concurrency/semaphore.ts";
 import { QdfsError } from "../../core/base/errors.ts";
-import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { BufferPool, type BufferSource } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
 import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, MIB, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../core/limits.ts";
@@ -27,27 +27,28 @@ class Pool {
   readonly bytes: Semaphore;
   /** The waits of uploads that can spill instead. */
   readonly optionalWaits = new Set<SlotRequest>();
-  readonly #buffers: BufferPool;
+  readonly buffers: BufferPool;
   #allocatedBytes = 0;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
     this.bytes = new Semaphore(bytesMax);
-    this.#buffers = new BufferPool(bytesMax);
+    this.buffers = new BufferPool(bytesMax);
   }
 
   /** The caller must have taken `sizeBytes` of `bytes`. */
   allocate(sizeBytes: number): Uint8Array {
-    const buffer = this.#buffers.take(sizeBytes);
+    const buffer = this.buffers.take(sizeBytes);
     this.#allocatedBytes += sizeBytes;
-    this.#buffers.shrinkTo(this.bytesMax - this.#allocatedBytes);
+    this.buffers.shrinkTo(this.bytesMax - this.#allocatedBytes);
     return buffer;
   }
 
   release(buffer: Uint8Array, isIdle: boolean): void {
     this.#allocatedBytes -= buffer.length;
     this.bytes.give(buffer.length);
-    if (isIdle) this.#buffers.give(buffer);
+    if (isIdle) this.buffers.give(buffer);
+    else this.buffers.abandon(buffer);
   }
 }
 
@@ -66,6 +67,11 @@ export class UploadMemory {
   constructor(timers: Timers, waitMsMax: number = Number.POSITIVE_INFINITY) {
     this.#timers = timers;
     this.#waitMsMax = waitMsMax;
+  }
+
+  /** Takes the buffers of all but the largest chunks from this source. */
+  allocateFrom(source: BufferSource): void {
+    for (const { buffers } of [this.#small, this.#ordinary]) buffers.source = source;
   }
 
   get usedBytes(): number {

@@ -159,11 +159,9 @@ export async function sendChunk(
     throw error;
   }
   const toPut = { ...chunk, configuration };
-  const target = shardTargetOf(holder.map, stores, toPut, savesSpace);
+  const target = shardTargetOf(holder.map, { stores, runtime, limits }, toPut, savesSpace);
   const put =
-    target === undefined
-      ? new ChunkPut(stores, runtime, toPut)
-      : new DirectPut({ stores, runtime, buffers: limits.parityBuffers }, toPut, target);
+    target === undefined ? new ChunkPut(stores, runtime, toPut) : new DirectPut({ stores, runtime, limits }, toPut, target);
   put.durable.then(sent, sent);
   limits.memory.lend(put);
   return put;

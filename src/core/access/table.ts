@@ -68,6 +68,8 @@ const REQUESTS = {
   needs: DATANODES,
   recheck: DATANODES,
   inspect: DATANODES,
+  parityKey: DATANODES, // a writer that knew a key or fingerprints could construct wrong parity that passes
+  vouchParity: DATANODES,
   record: EDITORS, // as for storing a chunk
   share: EDITORS,
 } as const satisfies Readonly<Record<RequestField | Special, readonly AccessRole[]>>;

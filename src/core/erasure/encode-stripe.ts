@@ -41,3 +41,18 @@ export function encodeStripe(
   const [checksums, holders] = [shards.map(checksumOf), shards.map(() => NO_HOLDER)];
   return { stripe: { k, m, sizeBytes, checksum, digest, checksums, holders }, shards };
 }
+
+/**
+ * Whether the checksums of the data shards were computed from the bytes that have the chunk's checksum (P68). Call this after
+ * `encodeStripe`, with a stripe whose `checksum` was computed before it. A bit that has flipped in between makes it false, and a
+ * bit that flips later makes the holder refuse its shard.
+ */
+export function shardsMatchChunk({ stripe, shards }: EncodedStripe, bytes: Uint8Array): boolean {
+  const shardBytes = shardBytesOf(stripe);
+  const matches = (shard: Uint8Array, place: number): boolean => {
+    const part = bytes.subarray(place * shardBytes, (place + 1) * shardBytes);
+    if (part.length === shardBytes) return true; // the shard is a view of the chunk
+    return Buffer.compare(part, shard.subarray(0, part.length)) === 0 && !shard.subarray(part.length).some(Boolean);
+  };
+  return shards.slice(0, stripe.k).every(matches) && checksumOf(bytes) === stripe.checksum;
+}

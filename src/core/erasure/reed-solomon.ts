@@ -2,24 +2,10 @@
  * Reed-Solomon codes over GF(256), with the polynomial 0x11d. Of k+m shards, the first k are the data, and any k give all the
  * others. Shard k+i has the factor (255 ^ j) / ((255 - i) ^ j) for data shard j. That is a Cauchy matrix, scaled so that the
  * first parity is the XOR of the data. The matrix is an on-disk format: never change it.
- *
- * The loops over bytes are WebAssembly SIMD (kernel.wat), which is the same on every processor.
  */
 import { assert } from "../base/errors.ts";
-import { KERNEL_MODULE } from "./kernel-module.ts";
-
-const POWERS = new Uint8Array(510);
-const LOGARITHMS = new Uint8Array(256);
-for (let exponent = 0, value = 1; exponent < 255; exponent += 1) {
-  POWERS[exponent] = value;
-  POWERS[exponent + 255] = value;
-  LOGARITHMS[value] = exponent;
-  value = value & 128 ? (value << 1) ^ 0x11d : value << 1;
-}
-
-const logarithm = (value: number): number => LOGARITHMS[value] ?? 0;
-const times = (a: number, b: number): number => (a === 0 || b === 0 ? 0 : (POWERS[logarithm(a) + logarithm(b)] ?? 0));
-const over = (a: number, b: number): number => (a === 0 ? 0 : (POWERS[logarithm(a) + 255 - logarithm(b)] ?? 0));
+import { over, times } from "./field.ts";
+import { FREE_AT, kernel } from "./kernel.ts";
 
 type Row = readonly number[];
 
@@ -66,48 +52,31 @@ export function interpolateShards(known: ReadonlyMap<number, Uint8Array>, lackin
   combine([...known.values()], new Map([...lacking].map(([place, output]) => [output, rowAt(place)])));
 }
 
-// The kernel's memory has a table for each factor, a tile of one input, and a tile of each output. So it stays in the cache.
+// The kernel's memory holds the factors of one output, a tile of that output, and a tile of each input.
 const TILE_BYTES = 16_384;
-const TABLE_BYTES = 32;
-const INPUT_AT = 256 * TABLE_BYTES;
-const OUTPUTS_AT = INPUT_AT + TILE_BYTES;
-
-interface Kernel {
-  readonly heap: Uint8Array;
-  readonly add: (to: number, from: number, sizeBytes: number) => void;
-  readonly addProduct: (to: number, from: number, sizeBytes: number, table: number) => void;
-}
-
-let loaded: Kernel | undefined;
-
-function loadKernel(): Kernel {
-  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(KERNEL_MODULE, "base64")));
-  const { memory, add, addProduct } = exports as unknown as Omit<Kernel, "heap"> & { readonly memory: WebAssembly.Memory };
-  const heap = new Uint8Array(memory.buffer);
-  for (let at = 0; at < INPUT_AT; at += 1) heap[at] = times(at >> 5, at & 16 ? (at & 15) << 4 : at & 15);
-  return { heap, add, addProduct };
-}
+/** The tiles lie a cache line further apart than their size, or they would all compete for the same lines of the cache. */
+const STRIDE_BYTES = TILE_BYTES + 64;
+const ROW_AT = FREE_AT;
+const OUTPUT_AT = ROW_AT + 64;
+const INPUTS_AT = OUTPUT_AT + STRIDE_BYTES;
 
 /** Makes each output the sum of the inputs, each multiplied by its factor in the output's row. */
 function combine(inputs: readonly Uint8Array[], rows: ReadonlyMap<Uint8Array, Row>): void {
-  loaded ??= loadKernel();
-  const { heap, add, addProduct } = loaded;
-  const outputs = [...rows].map(([bytes, row], i) => ({ bytes, row, at: OUTPUTS_AT + i * TILE_BYTES }));
-  const endAt = OUTPUTS_AT + outputs.length * TILE_BYTES;
-  assert(endAt <= heap.length, "the kernel has room for all outputs");
+  const { heap, sum, sumProducts } = kernel();
+  assert(INPUTS_AT + inputs.length * STRIDE_BYTES <= heap.length, "the kernel has room for all inputs");
+  const outputs = [...rows].map(([bytes, row]) => ({ bytes, row, isPlainSum: row.every((factor) => factor === 1) }));
   const totalBytes = inputs[0]?.length ?? 0;
   for (let start = 0; start < totalBytes; start += TILE_BYTES) {
     const sizeBytes = Math.min(TILE_BYTES, totalBytes - start);
-    const roundedBytes = (sizeBytes + 31) & ~31;
-    heap.fill(0, OUTPUTS_AT, endAt);
-    for (const [j, input] of inputs.entries()) {
-      heap.set(input.subarray(start, start + sizeBytes), INPUT_AT);
-      for (const { row, at } of outputs) {
-        const factor = row[j] ?? 0;
-        if (factor === 1) add(at, INPUT_AT, roundedBytes);
-        else if (factor !== 0) addProduct(at, INPUT_AT, roundedBytes, factor * TABLE_BYTES);
+    for (const [j, input] of inputs.entries()) heap.set(input.subarray(start, start + sizeBytes), INPUTS_AT + j * STRIDE_BYTES);
+    const result = heap.subarray(OUTPUT_AT, OUTPUT_AT + sizeBytes);
+    for (const { bytes, row, isPlainSum } of outputs) {
+      if (isPlainSum) sum(OUTPUT_AT, INPUTS_AT, STRIDE_BYTES, inputs.length, sizeBytes);
+      else {
+        heap.set(row, ROW_AT);
+        sumProducts(OUTPUT_AT, INPUTS_AT, STRIDE_BYTES, inputs.length, sizeBytes, ROW_AT);
       }
+      bytes.set(result, start);
     }
-    for (const { bytes, at } of outputs) bytes.set(heap.subarray(at, at + sizeBytes), start);
   }
 }

@@ -269,6 +269,8 @@ export interface RequestBody {
   readonly blocks?: ReadBlocks | null;
   readonly record?: RecordStripe | null;
   readonly inspect?: Inspect | null;
+  readonly parityKey?: AskParityKey | null;
+  readonly vouchParity?: VouchParity | null;
   readonly reclaim?: Reclaim | null;
   readonly uncache?: Uncache | null;
   readonly rules?: ReadRules | null;
@@ -770,6 +772,11 @@ export interface Stripe {
   readonly unchecked?: boolean;
   /** a writer has made the shards, and a replica has found them right: the chunk's SHA-256 */
   readonly chunkDigest?: string;
+  /**
+   * A writer has made the shards, and their fingerprints have shown this replica that the parity is right (P68). Unless
+   * `unchecked` is set, too, the check of P58 waits for the scrub. Needs store level 6.
+   */
+  readonly parityChecked?: boolean;
 }
 
 /** Asks another replica how it stores a chunk, for whichever file (P58). */
@@ -804,6 +811,29 @@ export interface RecordStripe {
   readonly stripe: Stripe;
   /** 64 hex digits; the stripe's digest is the SHA-256 of these 32 bytes */
   readonly ticket: string;
+  /** The writer has verified the chunk again after it computed the checksums of the shards, so P68 can apply. */
+  readonly shardsMatchChunk?: boolean;
+}
+
+/** Asks a DataNode for the secret key of parity fingerprints that it has drawn (P68). */
+export type AskParityKey = Readonly<Record<never, never>>;
+
+export interface ParityKey {
+  /** 32 hex digits */
+  readonly key: string;
+}
+
+/** As Vouch for one shard, but the holder also answers with the shard's parity fingerprint under this key (P68). */
+export interface VouchParity {
+  readonly shard: string;
+  readonly key: string;
+}
+
+export interface VouchedParity {
+  /** empty if the holder does not vouch; see src/core/erasure/parity-fingerprint.ts */
+  readonly fingerprint: string;
+  /** of the shard */
+  readonly sizeBytes: number;
 }
 
 export interface RecordedStripe {
@@ -938,6 +968,8 @@ export interface AnswerBody {
   readonly needed?: Needed | null;
   readonly blocks?: Blocks | null;
   readonly inspected?: Inspected | null;
+  readonly parityKey?: ParityKey | null;
+  readonly vouchedParity?: VouchedParity | null;
   readonly reclaimed?: Reclaimed | null;
   readonly uncached?: Uncached | null;
   readonly rules?: BucketRules | null;
@@ -3419,6 +3451,10 @@ export interface Messages {
   readonly Inspected: Inspected;
   readonly KnownDigest: KnownDigest;
   readonly RecordStripe: RecordStripe;
+  readonly AskParityKey: AskParityKey;
+  readonly ParityKey: ParityKey;
+  readonly VouchParity: VouchParity;
+  readonly VouchedParity: VouchedParity;
   readonly RecordedStripe: RecordedStripe;
   readonly Vouch: Vouch;
   readonly Vouched: Vouched;

@@ -40,8 +40,18 @@ export function fitsTicket(shard: ShardName, ticket: string): boolean {
 }
 
 /** Whether a writer has made the shards, instead of a replica. */
-export function isWritersStripe({ unchecked, chunkDigest }: Stripe): boolean {
-  return Boolean(unchecked || chunkDigest);
+export function isWritersStripe({ unchecked, chunkDigest, parityChecked }: Stripe): boolean {
+  return Boolean(unchecked || chunkDigest || parityChecked);
+}
+
+/** Whether only the fingerprints of a writer's shards were checked, and the check of P58 is left to the scrub (P68). */
+export function awaitsScrub({ unchecked, parityChecked }: Stripe): boolean {
+  return Boolean(parityChecked && !unchecked);
+}
+
+/** Whether single shards may be used without the checksum of the whole chunk, as for a range (P58, P68). */
+export function hasUsableShards({ unchecked, parityChecked }: Stripe): boolean {
+  return Boolean(parityChecked || !unchecked);
 }
 
 /** Whether two stripes describe the same chunk with the same shards, wherever these are. */

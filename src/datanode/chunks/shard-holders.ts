@@ -13,7 +13,7 @@ import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint
 import { readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../core/ports.ts";
-import { NodeState, type Recheck, Standing, type Stripe, type Vouch } from "../../core/wire/messages.ts";
+import { NodeState, type Recheck, Standing, type Stripe, type Vouch, type VouchedParity } from "../../core/wire/messages.ts";
 import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -95,6 +95,18 @@ export class Holders {
   /** Asks each of these nodes whether it has its shard of the stripe. `nodes` is in the order of the shards. */
   async vouchAll(chunk: ChunkId, stripe: Stripe, nodes: readonly NodeNumber[], verify = false): Promise<readonly HolderAnswer[]> {
     return (await Promise.all(nodes.map((node, place) => this.vouch(node, [shardName(chunk, stripe, place)], verify)))).flat();
+  }
+
+  /** Asks all holders of the stripe to vouch with their parity fingerprints (P68). Undefined unless all of them do. */
+  async parityFingerprints(chunk: ChunkId, stripe: Stripe, key: string): Promise<readonly VouchedParity[] | undefined> {
+    const ask = async (node: NodeNumber, place: number): Promise<readonly VouchedParity[]> => {
+      if (!this.exists(node)) return [];
+      const vouchParity = { shard: shardName(chunk, stripe, place), key };
+      const answer = await this.#parts.peers.call(node, 0, { vouchParity }, CONTROL_CALL_MS).catch(ignoreFailure);
+      return answer?.vouchedParity?.fingerprint ? [answer.vouchedParity] : [];
+    };
+    const answers = (await Promise.all(stripe.holders.map(ask))).flat();
+    return answers.length === stripe.holders.length ? answers : undefined;
   }
 
   /**

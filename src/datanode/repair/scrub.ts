@@ -2,7 +2,8 @@
  * The scrub reads every stored byte of this node from the disk within a period, and verifies it. Without it, damage to data that
  * nobody reads would go unnoticed until the last good copy is needed. A pass reads the rows of the database in their stored
  * order, then the files of chunks and shards. For the accepted value of each file, it also checks that everything in the head is
- * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served.
+ * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served. A stripe that a client has written is
+ * compared with its chunk's checksum in the first pass that meets it.
  *
  * Before that, the database checks its records and indexes (NodeStore.checkStep). Bytes in the system's cache are read from
  * there.
@@ -19,7 +20,7 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
-import type { ChunkFiles, NodeStore, StoredRow } from "../../core/datanode-ports.ts";
+import type { ChunkFiles, ChunkRow, NodeStore, StoredRow } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
@@ -413,15 +414,27 @@ export class Scrub {
       const isNext = parseRowName(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
       state.afterChunk = rowName(row);
       if (!isNext) continue;
+      const isOurs = maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) !== undefined;
       if (!chunks.hasCopy(row.chunk)) {
         if (files.blob(row.chunk) !== undefined) await chunks.dropCopy(row.chunk);
+        if (isOurs) state.bytes += await this.#checkStripe(row);
         continue;
       }
-      if (maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) !== undefined) await chunks.verify(row);
+      if (isOurs) await chunks.verify(row);
       state.bytes += row.sizeBytes;
       state.chunks += 1;
     }
     return rows.length === 0;
+  }
+
+  /** Compares a stripe with its chunk's checksum, if no scrub has done that yet (P68). Returns the bytes that were read. */
+  async #checkStripe(row: ChunkRow): Promise<number> {
+    try {
+      return await this.#parts.stripes.steps.checkForScrub(row);
+    } catch (error) {
+      this.#worker.recordOrThrow(error); // the stripe counts as unchecked or damaged now, and other workers go on with it
+      return 0;
+    }
   }
 
   /** Reads the next shards, which count as chunks. True when there are no more. */

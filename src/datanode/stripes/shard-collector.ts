@@ -49,6 +49,9 @@ export class ShardCollector {
   readonly worker: Worker;
   readonly #rate: RateLimit;
   readonly #hinted = new Set<ShardName>();
+  /** Shards that a scan has found unneeded while their writers may still be at work, and when they are looked at again. */
+  readonly #spared = new Set<ShardName>();
+  #sparedUntilMs = 0;
   /** When the next scan of all shards is due for a reason, and when as a routine (monotonic). */
   #dueMs = 0;
   #routineMs = 0;
@@ -72,7 +75,7 @@ export class ShardCollector {
   /** Whether the collector is searching for shards to delete, or is about to. */
   get isBusy(): boolean {
     const isDue = this.#nextScanMs <= this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs;
-    return isDue || this.#hinted.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
+    return isDue || this.#hinted.size + this.#spared.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
   }
 
   get #nextScanMs(): number {
@@ -93,13 +96,17 @@ export class ShardCollector {
   /** Collects one batch of reported shards, or else one page of the scan of all shards. Returns false if neither is due. */
   async #step(): Promise<boolean> {
     const { maps, replica, runtime, store, stripeTiming } = this.#parts;
+    const nowMs = runtime.clock.monotonicMs();
+    if (this.#spared.size > 0 && nowMs >= this.#sparedUntilMs) {
+      this.hint([...this.#spared]);
+      this.#spared.clear();
+    }
     if (this.#hinted.size > 0) {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const shard of hinted) this.#hinted.delete(shard);
-      await this.#collect(hinted);
+      await this.#collect(hinted, (shards) => shards);
       return true;
     }
-    const nowMs = runtime.clock.monotonicMs();
     if (this.#after === undefined) {
       if (nowMs < this.#nextScanMs) return false;
       this.#dueMs = Number.POSITIVE_INFINITY;
@@ -111,14 +118,34 @@ export class ShardCollector {
     }
     const page = await replica.readBetweenCommits(() => store.shardsAfter(this.#after ?? "", SHARDS_ASKED_MAX));
     this.#after = page.at(-1)?.shard;
-    await this.#collect(page.map(({ shard }) => shard));
+    await this.#collect(
+      page.map(({ shard }) => shard),
+      (shards) => this.#spareRecent(shards),
+    );
     await this.#rate.spend(page.length);
     return true;
   }
 
-  async #collect(candidates: readonly ShardName[]): Promise<void> {
+  /**
+   * Returns the shards that no writer has stored recently, and postpones the others. No replica needs a writer's shard until the
+   * last holder has stored its own, and the writer would have to send copies if one were deleted by then (P57).
+   */
+  #spareRecent(unneeded: readonly ShardName[]): readonly ShardName[] {
+    const { runtime, shards, stripeTiming } = this.#parts;
+    const nowMs = runtime.clock.monotonicMs();
+    const recent = unneeded.filter((shard) => nowMs - shards.writtenAtMs(shard) < stripeTiming.writerGraceMs);
+    for (const shard of recent) this.#spared.add(shard);
+    if (recent.length > 0) this.#sparedUntilMs = nowMs + stripeTiming.writerGraceMs;
+    return unneeded.filter((shard) => !this.#spared.has(shard));
+  }
+
+  /** `choose` returns those of the unneeded shards that are deleted now. */
+  async #collect(
+    candidates: readonly ShardName[],
+    choose: (unneeded: readonly ShardName[]) => readonly ShardName[],
+  ): Promise<void> {
     try {
-      const freedBytes = await this.#parts.shards.collect(candidates, (shards) => this.#findUnneeded(shards));
+      const freedBytes = await this.#parts.shards.collect(candidates, (shards) => this.#findUnneeded(shards).then(choose));
       this.collectedBytes += freedBytes;
       this.worker.advance(candidates.length);
     } catch (error) {

@@ -9,15 +9,18 @@ import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
 import { fingerprintOf } from "../../core/erasure/fingerprint.ts";
+import { ParityFingerprint } from "../../core/erasure/parity-fingerprint.ts";
 import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
 import type { OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
-import type { Vouch, Vouched } from "../../core/wire/messages.ts";
+import type { Vouch, Vouched, VouchedParity, VouchParity } from "../../core/wire/messages.ts";
 import { checksumOfShard, chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";
@@ -28,12 +31,17 @@ import type { CopyFaults } from "../health/copy-faults.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { ParityKeys } from "./parity-keys.ts";
+import { ShardFingerprints } from "./shard-fingerprints.ts";
 import type { StripeTiming } from "./stripe-timing.ts";
 
 /** The replicas usually replace a bad shard within this time. */
 const REPLACEMENT_MS = 10_000;
 /** The number of bad shards that are checked again regularly. Readers and the scrub check the others. */
 const RECHECKS_MAX = 10_000;
+/** For how many shards of writers the time is remembered. */
+const RECENT_SHARDS_MAX = 4_096;
+const NOT_VOUCHED: VouchedParity = { fingerprint: "", sizeBytes: 0 };
 
 export interface ShardStoreParts {
   readonly repairSpace: RepairSpace;
@@ -46,6 +54,7 @@ export interface ShardStoreParts {
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
   readonly workers: Workers;
+  readonly parityKeys: ParityKeys;
   readonly diskId: string;
   readonly stripeTiming: StripeTiming;
   readonly onFatal: (error: unknown) => void;
@@ -61,6 +70,8 @@ export class ShardStore {
   readonly #doomed = new Set<ShardName>();
   /** The replicas of a chunk often ask at the same time, and then share one read. */
   readonly #verifying = new Map<ShardName, Promise<boolean>>();
+  readonly #writtenAtMs = new BoundedCache<ShardName, number>(RECENT_SHARDS_MAX);
+  readonly #fingerprints = new ShardFingerprints();
   readonly #checks: FileChecks;
   readonly #rechecks: WorkQueue<ShardName>;
   #onBad: (shard: ShardName) => void = () => undefined;
@@ -114,7 +125,22 @@ export class ShardStore {
     if (!shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunkOfShard(shard))).includes(maps.self))
       throw staleError(`${nodeName(maps.self)} is not a holder of the shards of ${chunkOfShard(shard)}`, maps.map, false);
     if (isWriters || !this.#parts.repairSpace.lendsKeptSpace) alarms.requireRoom();
-    return { ...receipt, sizeBytes: await this.#change([shard], this.#write(shard, body)) };
+    if (isWriters) this.#writtenAtMs.set(shard, this.#parts.runtime.clock.monotonicMs());
+    return {
+      ...receipt,
+      sizeBytes: await this.#change([shard], this.#write(shard, isWriters ? this.#fingerprinted(shard, body) : body)),
+    };
+  }
+
+  /** When a writer began to store the shard, monotonic. It is minus infinity if that was long ago, or if a replica sent it. */
+  writtenAtMs(shard: ShardName): number {
+    return this.#writtenAtMs.get(shard) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  #fingerprinted(shard: ShardName, body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    const { maps, parityKeys } = this.#parts;
+    if (!hasFeature(maps.map, "fingerprintedStripes")) return body;
+    return this.#fingerprints.receive(shard, parityKeys.keyFor(chunkOfShard(shard)), body);
   }
 
   /**
@@ -137,6 +163,7 @@ export class ShardStore {
   async #write(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<number> {
     const { files, onFatal, replica, store } = this.#parts;
     const isIndexed = store.shardBytes(shard) !== undefined;
+    this.#fingerprints.forget(shard);
     const sizeBytes = await files.write(shard, body, checksumOfShard(shard), CHUNK_BYTES_MAX, isIndexed).catch((error) => {
       if (codeOf(error) === "DATA_DIR_UNUSABLE") onFatal(error); // treated like a failed commit
       throw error;
@@ -171,6 +198,18 @@ export class ShardStore {
     return await this.#parts.buffers.lend(async (allocate) => {
       const found = await this.#checks.read(shard, checksumOfShard(shard), allocate);
       return found.kind === "intact" ? { missing, fingerprint: fingerprintOf(found.bytes, fingerprintKey) } : { missing };
+    });
+  }
+
+  /** Vouches for one shard with its parity fingerprint (P68). The shard is read only if that is not known for this key. */
+  async vouchParity({ shard, key }: VouchParity): Promise<VouchedParity> {
+    if (!this.#vouches(shard)) return NOT_VOUCHED;
+    const known = this.#fingerprints.of(shard, key);
+    if (known !== undefined) return known;
+    return await this.#parts.buffers.lend(async (allocate) => {
+      const found = await this.#checks.read(shard, checksumOfShard(shard), allocate);
+      if (found.kind !== "intact") return NOT_VOUCHED;
+      return { fingerprint: new ParityFingerprint(key).update(found.bytes).value, sizeBytes: found.bytes.length };
     });
   }
 

@@ -20,6 +20,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
 import type { ChunkAt, Stripe } from "../../core/wire/messages.ts";
 import {
+  awaitsScrub,
   checksumOfShard,
   isValidStripe,
   isWritersStripe,
@@ -37,7 +38,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
-import type { WriterStripes } from "./writer-stripes.ts";
+import { asUnchecked, type WriterStripes, withMarks } from "./writer-stripes.ts";
 
 export interface StripeStepsParts {
   readonly repairSpace: RepairSpace;
@@ -146,7 +147,45 @@ export class StripeSteps {
       throw error;
     });
     if (verdict === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
-    else if (verdict !== "wait") await this.#record(attempt, { ...stripe, ...verdict, unchecked: false }, false);
+    else if (verdict !== "wait") await this.#record(attempt, withMarks(stripe, verdict), false);
+  }
+
+  /**
+   * The scrub's check of a stripe of which only the fingerprints were checked (P68). If it cannot be finished now, the stripe is
+   * marked as unchecked, so that the stripe keeper goes on with it. Resolves with the number of bytes that were read.
+   * @throws QdfsError if the check has failed, or has found a stripe that does not give its chunk
+   */
+  async checkForScrub(row: ChunkRow): Promise<number> {
+    const { buffers, stripeRecords } = this.#parts;
+    const due = (): StripeRow | undefined => {
+      const recorded = stripeRecords.of(row.chunk);
+      return recorded !== undefined && awaitsScrub(recorded.stripe) ? recorded : undefined;
+    };
+    if (due() === undefined) return 0;
+    const check = (): Promise<number> =>
+      stripeRecords.attempt(row.chunk, async (attempt) => {
+        const recorded = due();
+        return recorded === undefined ? 0 : await this.#checkForScrub(attempt, row, recorded);
+      });
+    return await buffers.stripeSteps.run(check, row.sizeBytes);
+  }
+
+  async #checkForScrub(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<number> {
+    const { maps, writerStripes } = this.#parts;
+    const { chunk, stripe } = recorded;
+    const verdict = await writerStripes.check(chunk, stripe).catch(async (error: unknown) => {
+      if (isOperatingFailure(error)) await this.#record(attempt, { ...stripe, unchecked: true }, false);
+      throw error;
+    });
+    if (verdict === "wait") return 0;
+    if (verdict === "restore-copy") {
+      // The shards may not be the chunk, so all replicas must stop serving ranges of them, even if no copy can be made.
+      await this.#record(attempt, asUnchecked(stripe), false);
+      for (const node of replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))))
+        if (node !== maps.self) writerStripes.askToCheckAgain(node, chunk);
+      await this.#restoreCopy(attempt, row, recorded);
+    } else await this.#record(attempt, withMarks(stripe, verdict), false);
+    return row.sizeBytes;
   }
 
   /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */
@@ -303,7 +342,7 @@ export class StripeSteps {
     if (recorded === undefined) return false;
     const { stripe } = recorded;
     // The checksums of a writer's shards do not prove that they give the chunk (P58).
-    if (!stripe.unchecked) {
+    if (!stripe.unchecked && !awaitsScrub(stripe)) {
       const asked = stripe.holders.map((node) => (holders.isUp(node) ? node : NO_HOLDER));
       const answers = await holders.vouchAll(row.chunk, stripe, asked, true);
       if (answers.filter((answer) => answer === "held").length >= stripe.k) return true;
@@ -345,7 +384,7 @@ export class StripeSteps {
       );
       if (successors.length > 0) return successors.includes(NO_HOLDER) ? "copy" : "wait";
       // The other replicas may have given up a writer's stripe meanwhile, so this one compares again (P58).
-      const taken = { ...stripe, holders: held, ...(isWritersStripe(stripe) && { unchecked: true }) };
+      const taken = { ...(isWritersStripe(stripe) ? asUnchecked(stripe) : stripe), holders: held };
       const row = { chunk, stripe: taken, hasCopy: false, recordedAtMs: runtime.clock.wallMs() };
       const chunks = [{ chunk, owner, checksum, sizeBytes: stripe.sizeBytes }];
       return (await stripeRecords.write(attempt, { chunks, stripes: [row] })) ? "taken" : "copy";

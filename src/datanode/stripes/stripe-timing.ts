@@ -22,6 +22,8 @@ export interface StripeTiming {
   readonly auditIntervalMs: number;
   /** The delay before an audit or a shard collection is repeated because a DataNode did not answer. */
   readonly recheckMs: number;
+  /** A scan for unneeded shards leaves a writer this long to have its stripe recorded. */
+  readonly writerGraceMs: number;
   readonly auditedStripesPerSec: number;
   readonly collectedShardsPerSec: number;
   /** The factor by which these delays are shorter than their defaults. Delays that are defined elsewhere are divided by it. */
@@ -42,6 +44,7 @@ export function stripeTiming(speed = 1): StripeTiming {
     retryMsMax: 60_000 / speed,
     auditIntervalMs: 3_600_000 / speed,
     recheckMs: 10_000 / speed,
+    writerGraceMs: 20_000 / speed,
     auditedStripesPerSec: 1_000 * speed,
     collectedShardsPerSec: 2_000 * speed,
     speed,

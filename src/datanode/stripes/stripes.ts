@@ -13,6 +13,7 @@ import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts"
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
+import { ParityKeys } from "./parity-keys.ts";
 import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";
 import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
 import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
@@ -22,7 +23,10 @@ import { UploadGate } from "./upload-gate.ts";
 import { WriterStripes } from "./writer-stripes.ts";
 
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
-export type StripesParts = Omit<AllParts, "shards" | "digests" | "writerStripes" | "stripeSteps" | "hasTransfers"> & {
+export type StripesParts = Omit<
+  AllParts,
+  "shards" | "parityKeys" | "digests" | "writerStripes" | "stripeSteps" | "hasTransfers"
+> & {
   readonly copyFaults: CopyFaults;
   readonly clientLoad: LoadMeter;
 };
@@ -30,6 +34,7 @@ export type StripesParts = Omit<AllParts, "shards" | "digests" | "writerStripes"
 export class Stripes {
   readonly #parts: StripesParts;
   readonly shards: ShardStore;
+  readonly parityKeys: ParityKeys;
   readonly steps: StripeSteps;
   readonly writers: WriterStripes;
   readonly audit: StripeAudit;
@@ -45,13 +50,15 @@ export class Stripes {
 
   constructor(parts: StripesParts) {
     const { chunks, holders, maps, runtime } = parts;
-    const shards = new ShardStore(parts);
+    const parityKeys = new ParityKeys(parts);
+    const shards = new ShardStore({ ...parts, parityKeys });
     const digests = new ChunkDigests(parts);
-    this.writers = new WriterStripes({ ...parts, digests });
+    this.writers = new WriterStripes({ ...parts, digests, parityKeys });
     const stripeSteps = new StripeSteps({ ...parts, digests, writerStripes: this.writers });
     const hasTransfers = (): boolean => runtime.clock.monotonicMs() < this.#busyUntilMs;
     this.#parts = parts;
     this.shards = shards;
+    this.parityKeys = parityKeys;
     this.steps = stripeSteps;
     this.audit = new StripeAudit({ ...parts, stripeSteps });
     this.#collector = new ShardCollector({ ...parts, shards });

@@ -1,6 +1,7 @@
 /**
- * A replica's side of direct shards: it records the stripes that writers have made (P57), and checks them later (P58). A writer
- * may be faulty, so nothing that it says is believed. The stripe keeper schedules the checks (next-step.ts).
+ * A replica's side of direct shards: it records the stripes that writers have made (P57), and checks them: by fingerprints before
+ * it records them (P68), and later by reading them (P58). A writer may be faulty, so its parity is never believed.
+ * The stripe keeper (next-step.ts) or the scrub schedules the later check.
  */
 
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
@@ -8,15 +9,25 @@ import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { codeFor, isSameCode } from "../../core/cluster/capacity/storage.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { staleError } from "../../core/cluster/map/stale.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { hasRightParity } from "../../core/erasure/parity-fingerprint.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
 import type { Inspected, RecordStripe, Stripe } from "../../core/wire/messages.ts";
-import { hasSameShards, isWritersStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
+import {
+  awaitsScrub,
+  hasSameShards,
+  hasUsableShards,
+  isWritersStripe,
+  NO_HOLDER,
+  shardBytesOf,
+  shardName,
+} from "../../core/wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import { type ChunkStore, otherBytes } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
@@ -26,6 +37,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
+import type { ParityKeys } from "./parity-keys.ts";
 
 export interface WriterStripesParts {
   readonly runtime: Runtime;
@@ -38,14 +50,16 @@ export interface WriterStripesParts {
   readonly buffers: ChunkBuffers;
   readonly digests: ChunkDigests;
   readonly holders: Holders;
+  readonly parityKeys: ParityKeys;
   readonly stripeRecords: StripeRecords;
 }
 
 /**
- * The result of a check. `chunkDigest`: the stripe is right. `wait`: another replica reads the shards. `restore-copy`: the
- * stripe is wrong, or the replicas store the chunk in different ways.
+ * The result of a check. `chunkDigest`: the stripe is right. `parityChecked`: another replica has found its parity right, and the
+ * rest is left to the scrub. `wait`: another replica reads the shards. `restore-copy`: the stripe is wrong, or the replicas store
+ * the chunk in different ways.
  */
-export type Verdict = { readonly chunkDigest: string } | "wait" | "restore-copy";
+export type Verdict = { readonly chunkDigest: string } | { readonly parityChecked: true } | "wait" | "restore-copy";
 
 /** How another replica stores a chunk. Without a stripe, it has a copy. */
 interface Stored {
@@ -66,10 +80,11 @@ export class WriterStripes {
    * Stores a new chunk as a writer's stripe; it is on disk when this resolves. A chunk that is held already stays as it is.
    * @throws QdfsError CONFIGURATION_STALE, CHUNKS_MISSING, STORAGE_FULL, BAD_REQUEST; the writer then sends a copy
    */
-  async record({ chunk, path: owner, stripe: given }: RecordStripe): Promise<void> {
-    const { alarms, chunks, holders, runtime, store, stripeRecords } = this.#parts;
+  async record({ chunk, path: owner, stripe: given, shardsMatchChunk }: RecordStripe): Promise<void> {
+    const { alarms, chunks, maps, runtime, store, stripeRecords } = this.#parts;
     const row = { chunk, owner, checksum: given.checksum, sizeBytes: given.sizeBytes };
-    const stripe = { ...given, unchecked: true, chunkDigest: "" };
+    const parityChecked = Boolean(shardsMatchChunk) && hasFeature(maps.map, "fingerprintedStripes");
+    const stripe = withMarks(given, parityChecked ? { parityChecked } : { unchecked: true });
     await chunks.expect(row);
     await stripeRecords.attempt(chunk, async (attempt) => {
       if (chunks.bad.has(chunk)) throw notRecorded(chunk, "it is being repaired");
@@ -80,11 +95,29 @@ export class WriterStripes {
       }
       this.#requireFitsMap(chunk, stripe);
       alarms.requireRoom();
-      const answers = await holders.vouchAll(chunk, stripe, stripe.holders);
-      if (!answers.every((answer) => answer === "held")) throw notRecorded(chunk, "not all holders confirm their shards");
+      await (parityChecked ? this.#requireRightParity(chunk, stripe) : this.#requireVouches(chunk, stripe));
       const stripes = [{ chunk, stripe, hasCopy: false, recordedAtMs: runtime.clock.wallMs() }];
       if (!(await stripeRecords.write(attempt, { chunks: [row], stripes }))) throw notRecorded(chunk, "it was changed meanwhile");
     });
+  }
+
+  /** @throws QdfsError CHUNKS_MISSING */
+  async #requireVouches(chunk: ChunkId, stripe: Stripe): Promise<void> {
+    const answers = await this.#parts.holders.vouchAll(chunk, stripe, stripe.holders);
+    if (!answers.every((answer) => answer === "held")) throw notRecorded(chunk, NOT_VOUCHED);
+  }
+
+  /** The holders vouch with the fingerprints of their shards (P68). @throws QdfsError CHUNKS_MISSING */
+  async #requireRightParity(chunk: ChunkId, stripe: Stripe): Promise<void> {
+    const { holders, parityKeys, runtime } = this.#parts;
+    const answers = await holders.parityFingerprints(chunk, stripe, await parityKeys.keyFor(chunk));
+    if (answers === undefined) throw notRecorded(chunk, NOT_VOUCHED);
+    // Zeros at the end of a shard do not change its fingerprint.
+    const hasRightSizes = answers.every(({ sizeBytes }) => sizeBytes === shardBytesOf(stripe));
+    const fingerprints = answers.map(({ fingerprint }) => fingerprint);
+    if (hasRightSizes && hasRightParity(fingerprints, stripe.k)) return;
+    runtime.log.warn("a client has sent wrong parity, which was refused; test the memory of its machine", { chunk });
+    throw notRecorded(chunk, "its parity is wrong");
   }
 
   /** @throws QdfsError CONFIGURATION_STALE unless this replica would have made a stripe with the same code and holders now */
@@ -100,7 +133,7 @@ export class WriterStripes {
   }
 
   /**
-   * Checks an unchecked stripe. Of the replicas that have it, only the first reads the shards, and the others take its result.
+   * Checks a writer's stripe. Of the replicas that have it, only the first reads the shards, and the others take its result.
    * @throws QdfsError CHUNKS_MISSING: a holder did not deliver its shard; as Peers.call if a replica does not answer
    */
   async check(chunk: ChunkId, stripe: Stripe): Promise<Verdict> {
@@ -109,10 +142,15 @@ export class WriterStripes {
     if (others.some((other) => other.stripe === undefined || !hasSameShards(other.stripe, stripe))) return "restore-copy";
     // A result applies only to the holders whose shards were read, and only while that replica has kept them from being deleted.
     const isChecked = ({ stripe: other }: Stored): boolean => !other?.unchecked && Bun.deepEquals(other?.holders, stripe.holders);
-    const chunkDigest = others.find(isChecked)?.stripe?.chunkDigest;
+    const results = others.filter(isChecked).flatMap((other) => other.stripe ?? []);
+    const chunkDigest = results.find((result) => result.chunkDigest)?.chunkDigest;
     if (chunkDigest) return { chunkDigest };
+    // A stripe that was taken over needs no more than the others have. One with this mark is here because a scrub wants it read.
+    if (!stripe.parityChecked && !stripe.chunkDigest && results.some(awaitsScrub)) return { parityChecked: true };
     const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
-    if (others.some(({ node }) => replicas.indexOf(node) < replicas.indexOf(maps.self))) return "wait";
+    // A check that is due does not wait for the scrub of another replica.
+    const readers = others.filter((other) => awaitsScrub(stripe) || !awaitsScrub(other.stripe ?? stripe));
+    if (readers.some(({ node }) => replicas.indexOf(node) < replicas.indexOf(maps.self))) return "wait";
     await this.#verifying.wait();
     try {
       return await this.#parts.buffers.lend((allocate) => this.#verifyShards(chunk, stripe, allocate));
@@ -159,18 +197,22 @@ export class WriterStripes {
    */
   async requireNoneElsewhere(chunk: ChunkId): Promise<void> {
     const others = (await this.#storedElsewhere(chunk)).filter(({ stripe }) => stripe !== undefined && isWritersStripe(stripe));
-    for (const { node } of others) this.#parts.holders.hint(node, { chunks: [], shards: [], copies: [chunk] });
+    for (const { node } of others) this.askToCheckAgain(node, chunk);
     if (others.length > 0) throw new QdfsError("WRONG_STATE", "other replicas, which turn direct shards into copies first");
   }
 
-  /** Marks a writer's stripe as unchecked again, because another replica says that it has a copy. */
+  askToCheckAgain(node: NodeNumber, chunk: ChunkId): void {
+    this.#parts.holders.hint(node, { chunks: [], shards: [], copies: [chunk] });
+  }
+
+  /** Marks a writer's stripe as unchecked again, because another replica has a copy, or has given the stripe up. */
   async checkAgain(chunk: ChunkId): Promise<void> {
     const { stripeRecords } = this.#parts;
     try {
       await stripeRecords.attempt(chunk, async (attempt) => {
         const recorded = stripeRecords.of(chunk);
-        if (recorded?.stripe.chunkDigest && !recorded.stripe.unchecked)
-          await stripeRecords.write(attempt, { stripes: [{ ...recorded, stripe: { ...recorded.stripe, unchecked: true } }] });
+        if (recorded !== undefined && isWritersStripe(recorded.stripe) && hasUsableShards(recorded.stripe))
+          await stripeRecords.write(attempt, { stripes: [{ ...recorded, stripe: asUnchecked(recorded.stripe) }] });
       });
     } catch (error) {
       if (!isOperatingFailure(error)) throw error; // the other replica repeats its hint
@@ -202,6 +244,21 @@ export class WriterStripes {
     const others = replicasOf(configuration).filter((node) => node !== maps.self);
     return (await Promise.all(others.map(ask))).flat();
   }
+}
+
+const NOT_VOUCHED = "not all holders confirm their shards";
+
+/** What a replica knows about a writer's stripe. */
+type Marks = Pick<Stripe, "unchecked" | "chunkDigest" | "parityChecked">;
+
+/** The stripe with these marks and no others. */
+export function withMarks({ unchecked: _, chunkDigest: __, parityChecked: ___, ...shards }: Stripe, marks: Marks): Stripe {
+  return { ...shards, ...marks };
+}
+
+/** The stripe as one that has to be checked before any of its shards is relied on. A known SHA-256 stays valid. */
+export function asUnchecked(stripe: Stripe): Stripe {
+  return withMarks(stripe, { unchecked: true, chunkDigest: stripe.chunkDigest ?? "" });
 }
 
 function notRead(chunk: ChunkId): QdfsError {

@@ -2,6 +2,7 @@
 
 import { nodeName } from "../../core/base/ids.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { levelFor } from "../../core/cluster/levels/features.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { firstAssignment } from "../../core/cluster/map/placement.ts";
@@ -84,6 +85,8 @@ export interface CodingPlan {
   readonly dropCopiesAfterMs: number;
   /** The codes are set with direct shards (P57). */
   readonly directShards?: boolean | undefined;
+  /** The store has the level at which fingerprints check the parity of direct shards (P68). */
+  readonly fingerprints?: boolean | undefined;
   /** Speed-up factor for erasure-coding work, so that faults hit steps in progress. */
   readonly speed: number;
   /** The run ends without the minutes in which left partitions are dropped, and flapping DataNodes are held back. */
@@ -139,6 +142,7 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
     nextNode: count + 1,
     lives: [{ id: "first", from: 0 }],
     format,
+    ...(shape.coding?.fingerprints && { storeLevel: levelFor("fingerprintedStripes") }),
     ...(shape.superNodes !== undefined && !shape.isOpen && SECURE),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * A faulty client that writes shards directly (P57, P58). It sends the requests itself, and breaks one rule for each chunk. Its
- * chunks belong to a file that no other client uses. The invariants (invariants/stripes.ts) show whether it is believed.
+ * A faulty client that writes shards directly (P57, P58, P68). It sends the requests itself, and breaks one rule for each chunk.
+ * Its chunks belong to a file that no other client uses. The invariants (invariants/stripes.ts) show whether it is believed.
  */
 
 import { checksumOf } from "../../core/base/checksum.ts";
@@ -12,7 +12,7 @@ import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, Random, SessionDialer } from "../../core/ports.ts";
 import type { ClusterMap, Stripe } from "../../core/wire/messages.ts";
-import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
+import { checksumOfShard, digestOfTicket, NO_HOLDER, shardBytesOf, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 
 export const LIES = [
   "wrong-parity",
@@ -22,11 +22,12 @@ export const LIES = [
   "stripe-over-copies",
   "copy-beside-stripes",
   "claims-checked",
+  "short-shard",
 ] as const;
 export type Lie = (typeof LIES)[number];
 
 /** With these lies, the chunk is lost if a data shard is lost before the check. */
-export const SPOILING_LIES: readonly Lie[] = ["wrong-parity", "claims-checked"];
+export const SPOILING_LIES: readonly Lie[] = ["wrong-parity", "claims-checked", "short-shard"];
 
 export const LIARS_FILE = "/liar";
 
@@ -34,6 +35,8 @@ export interface LyingWriterPorts {
   readonly random: Random;
   readonly bulk: BulkClient;
   readonly sessions: SessionDialer;
+  /** The writer asks for the check of its parity before the acknowledgement (P68), which released clients do not. */
+  readonly isFingerprinted?: boolean;
 }
 
 export interface WrittenStripe {
@@ -69,8 +72,13 @@ export class LyingWriter {
         return await this.write(withWrongParity(honest));
       case "claims-checked": {
         const wrong = withWrongParity(honest);
-        return await this.write({ ...wrong, stripe: { ...wrong.stripe, unchecked: false, chunkDigest: wrong.stripe.digest } });
+        return await this.write({
+          ...wrong,
+          stripe: { ...wrong.stripe, unchecked: false, parityChecked: true, chunkDigest: wrong.stripe.digest },
+        });
       }
+      case "short-shard":
+        return await this.write(this.#withShortShard());
       case "withheld-shard":
         return await this.write({ ...honest, shards: honest.shards.slice(0, -1) });
       case "other-holders": {
@@ -96,6 +104,13 @@ export class LyingWriter {
     return { ticket, shards, stripe: { ...stripe, holders: shardHoldersOf(this.#map, this.#partition) } };
   }
 
+  /** A stripe whose last parity shard lacks its last byte. That byte is zero, so the fingerprints of the shards are right. */
+  #withShortShard(): WrittenStripe {
+    const shardBytes = shardBytesOf({ k: this.#map.storage?.k ?? 2, sizeBytes: this.bytes.length });
+    for (let at = shardBytes - 1; at < this.bytes.length; at += shardBytes) this.bytes[at] = 0;
+    return withLastShard(this.encode(), (bytes) => bytes.subarray(0, -1));
+  }
+
   /** Sends the shards, and then the stripe to these replicas, whatever the holders have answered. */
   async write(written: WrittenStripe, replicas: readonly NodeNumber[] = this.replicas): Promise<void> {
     await this.sendShards(written);
@@ -114,7 +129,13 @@ export class LyingWriter {
 
   record(node: NodeNumber, { ticket, stripe }: WrittenStripe): Promise<string> {
     const session = this.#ports.sessions.session(nodeOf(this.#map, node).grpc, node);
-    const record = { chunk: this.chunk, path: LIARS_FILE, stripe, ticket };
+    const record = {
+      chunk: this.chunk,
+      path: LIARS_FILE,
+      stripe,
+      ticket,
+      shardsMatchChunk: this.#ports.isFingerprinted ?? false,
+    };
     return outcomeOf(session.call(configurationOf(this.#map, this.#partition).number, { record }, CONTROL_CALL_MS));
   }
 
@@ -124,9 +145,13 @@ export class LyingWriter {
   }
 }
 
-/** The stripe with other bytes in its last parity shard, under a name that fits them. */
-export function withWrongParity({ ticket, stripe, shards }: WrittenStripe): WrittenStripe {
-  const wrong = shards.map((bytes, place) => (place === shards.length - 1 ? bytes.map((byte) => byte ^ 1) : bytes));
+/** The stripe with one wrong bit in its last parity shard, under a name that fits that shard. */
+export function withWrongParity(written: WrittenStripe): WrittenStripe {
+  return withLastShard(written, (bytes) => bytes.with(0, (bytes[0] ?? 0) ^ 1));
+}
+
+function withLastShard({ ticket, stripe, shards }: WrittenStripe, change: (bytes: Uint8Array) => Uint8Array): WrittenStripe {
+  const wrong = shards.map((bytes, place) => (place === shards.length - 1 ? change(bytes) : bytes));
   return { ticket, shards: wrong, stripe: { ...stripe, checksums: wrong.map(checksumOf) } };
 }
 

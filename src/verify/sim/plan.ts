@@ -254,7 +254,10 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
-    coding: coding && recipe.directShards ? { ...coding, directShards: true, isSetFirst: true } : coding,
+    coding:
+      coding && recipe.directShards
+        ? { ...coding, directShards: true, isSetFirst: true, fingerprints: stream(seed, "fingerprints").unit() < 0.7 }
+        : coding,
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     ...(recipe.reports && { reports: true, superNodes: pick([1, 3, 3, 3], random.unit()) }),
     ...(recipe.rollsBack && { rollsBack: true, isOpen: random.unit() < 0.3 }),

@@ -96,13 +96,18 @@ export class StripeFaults {
     );
   }
 
-  /** A faulty client writes one chunk. In a run that may lose shards, it tells no lie that would then lose the chunk. */
-  #lie({ index, choices: [which] }: PlannedFault): undefined {
+  /**
+   * A faulty client writes one chunk. In a run that may lose shards, it tells no lie that would then lose the chunk, unless the
+   * replicas must refuse it at once (P68).
+   */
+  #lie({ index, choices: [which, how] }: PlannedFault): undefined {
     const { cluster, plan, trace } = this.#parts;
     if (!cluster.map.storage) return;
     const losesShards = plan.faults.some(({ kind }) => kind === "shard-loss" || kind === "dead");
-    const lie = pick(losesShards ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
-    const writer = new LyingWriter(cluster.startRawClient(`liar-${index}`), cluster.map);
+    const isFingerprinted = how < 0.7;
+    const isRefused = isFingerprinted && cluster.shape.coding?.fingerprints === true;
+    const lie = pick(losesShards && !isRefused ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
+    const writer = new LyingWriter({ ...cluster.startRawClient(`liar-${index}`), isFingerprinted }, cluster.map);
     trace.event(`a client writes chunk ${writer.chunk} with the lie ${lie}`);
     void writer.tell(lie);
   }

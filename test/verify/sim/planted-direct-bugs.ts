@@ -1,5 +1,5 @@
 /** Planted mistakes (planted-bugs.ts) in writing shards directly. */
-import type { Edit, PlantedBug, UnitTestBug } from "./planted-bug.ts";
+import { disabledGuards, type Edit, type PlantedBug, type UnitTestBug } from "./planted-bug.ts";
 
 const editIn =
   (file: string) =>
@@ -15,7 +15,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "writer-stripe-recorded-unvouched",
     wrong: "a replica believes the writer that the holders have their shards (P57)",
-    edits: [writers("await holders.vouchAll(chunk, stripe, stripe.holders);", 'stripe.holders.map(() => "held");')],
+    edits: [writers("await this.#parts.holders.vouchAll(chunk, stripe, stripe.holders);", 'stripe.holders.map(() => "held");')],
     recipe,
     seed: 56_000_000,
   },
@@ -56,9 +56,38 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     recipe,
     seed: 56_000_000,
   },
+  {
+    name: "fingerprints-not-compared",
+    wrong: "a replica records a stripe whose fingerprints show wrong parity (P68)",
+    edits: [writers("hasRightSizes && hasRightParity(fingerprints, stripe.k)", "hasRightSizes && fingerprints.length > 0")],
+    recipe,
+    seed: 56_000_000,
+  },
+  {
+    name: "shard-sizes-not-compared",
+    wrong: "a replica records a stripe with a shard that is too short, because its fingerprint is right (P68)",
+    edits: [writers("sizeBytes === shardBytesOf(stripe));", "sizeBytes <= shardBytesOf(stripe));")],
+    recipe,
+    seed: 56_000_000,
+  },
+  {
+    name: "writer-marks-its-parity-checked",
+    wrong: "a replica keeps the marks that a writer has put on its stripe (P68)",
+    edits: [writers(": { unchecked: true });", ": { unchecked: true, parityChecked: given.parityChecked ?? false });")],
+    recipe,
+    seed: 56_000_000,
+  },
+  {
+    name: "stripe-never-scrubbed",
+    wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
+    edits: [editIn("datanode/repair/scrub")("if (isOurs) state.bytes +=", "if (!isOurs) state.bytes +=")],
+    recipe,
+    seed: 56_000_000,
+  },
 ];
 
 const test = "test/datanode/stripes/direct-shards.test.ts";
+const FINGERPRINTS_TEST = "test/datanode/stripes/checked-parity.test.ts";
 
 export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
@@ -88,7 +117,12 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "checked-by-take-over",
     wrong: "a writer's stripe that is taken over counts as checked (P58)",
-    edits: [steps("isWritersStripe(stripe) && { unchecked: true }", "isWritersStripe(stripe) && { unchecked: false }")],
+    edits: [
+      steps(
+        "isWritersStripe(stripe) ? asUnchecked(stripe) : stripe",
+        "isWritersStripe(stripe) ? { ...stripe, unchecked: false } : stripe",
+      ),
+    ],
     test,
   },
   {
@@ -111,7 +145,7 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "range-from-unchecked-shards",
     wrong: "a range is read from a writer's shards before they are checked (P58)",
-    edits: [editIn("client/chunks/range-read")("if (answer.unchecked)", "if (answer.k === 0)")],
+    edits: [editIn("client/chunks/range-read")("if (!hasUsableShards(answer))", "if (answer.k === 0)")],
     test,
   },
   {
@@ -120,4 +154,44 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [steps("if (code?.directShards !== undefined)", "if (code?.directShards === true)")],
     test,
   },
+  ...disabledGuards("src/datanode/stripes/writer-stripes.ts", FINGERPRINTS_TEST, [
+    [
+      "fingerprints are used below store level 6 (P68)",
+      ' && hasFeature(maps.map, "fingerprintedStripes")',
+      "",
+      "below store level",
+    ],
+    ["ranges rely on the shards of a released client (P68)", "Boolean(shardsMatchChunk) && ", "", "released client"],
+    [
+      "a check that the scrub has begun takes a result of fingerprints (P68)",
+      "!stripe.parityChecked && ",
+      "",
+      "could not finish",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/stripes/shard-fingerprints.ts", FINGERPRINTS_TEST, [
+    [
+      "a holder answers with a fingerprint under another key (P68)",
+      "known?.key === key ? known.vouched : undefined",
+      "known?.vouched",
+      "another key",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/stripes/stripe-steps.ts", FINGERPRINTS_TEST, [
+    ["shards that no scrub has checked count as their chunk (P65, P68)", " && !awaitsScrub(stripe)) {", ") {", "count as intact"],
+    [
+      "replicas go on serving shards that are not their chunk (P68)",
+      "if (node !== maps.self) writerStripes.askTo",
+      "if (node === 0) writerStripes.askTo",
+      "other bytes",
+    ],
+  ]),
+  ...disabledGuards("src/client/chunks/direct-put.ts", FINGERPRINTS_TEST, [
+    [
+      "a writer sends shards of a chunk that has changed in its memory (P68)",
+      "shardsMatchChunk(encoded, bytes) && ",
+      "",
+      "flips in the chunk",
+    ],
+  ]),
 ];

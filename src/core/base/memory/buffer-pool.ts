@@ -12,6 +12,16 @@ export function copyOf(bytes: Uint8Array, allocate = newBytes): Uint8Array {
   return copy;
 }
 
+/** Provides a pool with special memory, such as memory that other processes can read. */
+export interface BufferSource {
+  /** Undefined if the buffer has to come from the heap. */
+  allocate(capacityBytes: number): ArrayBuffer | undefined;
+  /** False if somebody else may still read the buffer, so that its bytes must not change. */
+  isReusable(buffer: ArrayBuffer): boolean;
+  /** Must be called when a buffer leaves its pool for good. The buffer stays readable. Buffers of the heap are ignored. */
+  release(buffer: ArrayBufferLike): void;
+}
+
 /** The maximum number of pooled buffers. It is small because `take` searches them linearly. */
 const BUFFERS_MAX = 256;
 /** A larger buffer is freed as soon as it leaves the pool, because a few of them would exceed the memory budget. */
@@ -22,6 +32,8 @@ const GARBAGE_BYTES_MAX = 2 ** 24;
  * system clears every page of it.
  */
 export class BufferPool {
+  /** Where new buffers come from, instead of the heap. Each buffer must then be returned with `give` or `abandon`. */
+  source: BufferSource | undefined;
   readonly #keptBytesMax: number;
   /** The free buffers, most recently used last. */
   readonly #free: ArrayBuffer[] = [];
@@ -38,19 +50,29 @@ export class BufferPool {
     const at = this.#free.findLastIndex(({ byteLength }) => byteLength === capacityBytes);
     const [kept] = at === -1 ? [] : this.#free.splice(at, 1);
     this.#keptBytes -= kept?.byteLength ?? 0;
-    return new Uint8Array(kept ?? new ArrayBuffer(capacityBytes), 0, sizeBytes);
+    return new Uint8Array(kept ?? this.source?.allocate(capacityBytes) ?? new ArrayBuffer(capacityBytes), 0, sizeBytes);
   }
 
   /** Takes a buffer back. The caller must not read or write it any more. */
   give({ buffer }: Uint8Array): void {
     if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== capacityFor(buffer.byteLength)) return;
+    if (this.source?.isReusable(buffer) === false) {
+      this.source.release(buffer);
+      return;
+    }
     this.#free.push(buffer);
     this.#keptBytes += buffer.byteLength;
     while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1)) {
       const oldest = new Uint8Array(this.#free.shift() ?? new ArrayBuffer(0));
       this.#keptBytes -= oldest.length;
+      this.abandon(oldest);
       if (oldest.length > GARBAGE_BYTES_MAX) freeBytes(oldest);
     }
+  }
+
+  /** Leaves a buffer to the garbage collector, because it may still be read. */
+  abandon({ buffer }: Uint8Array): void {
+    this.source?.release(buffer);
   }
 
   /** Frees the oldest idle buffers at once, without waiting for a garbage collection, until at most this much is left. */
@@ -59,6 +81,7 @@ export class BufferPool {
       const buffer = this.#free.shift();
       if (buffer === undefined) return;
       this.#keptBytes -= buffer.byteLength;
+      this.source?.release(buffer);
       freeBytes(new Uint8Array(buffer));
     }
   }

@@ -409,6 +409,8 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readReadBlocks(r, r.enter()) : r.merged(tag, m.blocks, readReadBlocks); break;
       case 354: if (m.record === undefined) body += 1; m.record = m.record == null && !r.merges ? readRecordStripe(r, r.enter()) : r.merged(tag, m.record, readRecordStripe); break;
       case 362: if (m.inspect === undefined) body += 1; m.inspect = m.inspect == null && !r.merges ? readInspect(r, r.enter()) : r.merged(tag, m.inspect, readInspect); break;
+      case 370: if (m.parityKey === undefined) body += 1; m.parityKey = m.parityKey == null && !r.merges ? readAskParityKey(r, r.enter()) : r.merged(tag, m.parityKey, readAskParityKey); break;
+      case 378: if (m.vouchParity === undefined) body += 1; m.vouchParity = m.vouchParity == null && !r.merges ? readVouchParity(r, r.enter()) : r.merged(tag, m.vouchParity, readVouchParity); break;
       case 482: if (m.reclaim === undefined) body += 1; m.reclaim = m.reclaim == null && !r.merges ? readReclaim(r, r.enter()) : r.merged(tag, m.reclaim, readReclaim); break;
       case 490: if (m.uncache === undefined) body += 1; m.uncache = m.uncache == null && !r.merges ? readUncache(r, r.enter()) : r.merged(tag, m.uncache, readUncache); break;
       case 498: if (m.rules === undefined) body += 1; m.rules = m.rules == null && !r.merges ? readReadRules(r, r.enter()) : r.merged(tag, m.rules, readReadRules); break;
@@ -449,6 +451,8 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.recheck != null) { w.uint32(346).fork(); writeRecheck(w, m.recheck); w.ldelim(); }
   if (m.record != null) { w.uint32(354).fork(); writeRecordStripe(w, m.record); w.ldelim(); }
   if (m.inspect != null) { w.uint32(362).fork(); writeInspect(w, m.inspect); w.ldelim(); }
+  if (m.parityKey != null) { w.uint32(370).fork(); writeAskParityKey(w, m.parityKey); w.ldelim(); }
+  if (m.vouchParity != null) { w.uint32(378).fork(); writeVouchParity(w, m.vouchParity); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
   if (m.reclaim != null) { w.uint32(482).fork(); writeReclaim(w, m.reclaim); w.ldelim(); }
   if (m.uncache != null) { w.uint32(490).fork(); writeUncache(w, m.uncache); w.ldelim(); }
@@ -1431,7 +1435,7 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
   if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
 function readStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "" };
+  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "", parityChecked: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1444,6 +1448,7 @@ function readStripe(r: StrictReader, outer: number): Message {
       case 58: case 56: r.uint32s(tag, m.holders); break;
       case 64: m.unchecked = r.bool(); break;
       case 74: m.chunkDigest = r.string(); break;
+      case 80: m.parityChecked = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1460,6 +1465,7 @@ function writeStripe(w: DirectWriter, m: Message): void {
   if (m.holders?.length > 0) { w.uint32(58).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
   if (m.unchecked != null) w.uint32(64).bool(m.unchecked);
   if (m.chunkDigest != null) w.uint32(74).string(m.chunkDigest);
+  if (m.parityChecked != null) w.uint32(80).bool(m.parityChecked);
 }
 function readInspect(r: StrictReader, outer: number): Message {
   const m: Message = { chunk: "" };
@@ -1515,7 +1521,7 @@ function writeKnownDigest(w: DirectWriter, m: Message): void {
   if (m.fingerprint != null) w.uint32(26).string(m.fingerprint);
 }
 function readRecordStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { chunk: "", path: "", stripe: null, ticket: "" };
+  const m: Message = { chunk: "", path: "", stripe: null, ticket: "", shardsMatchChunk: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1523,6 +1529,7 @@ function readRecordStripe(r: StrictReader, outer: number): Message {
       case 18: m.path = r.string(); break;
       case 26: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
       case 34: m.ticket = r.string(); break;
+      case 40: m.shardsMatchChunk = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1535,6 +1542,68 @@ function writeRecordStripe(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(18).string(m.path);
   { w.uint32(26).fork(); writeStripe(w, m.stripe); w.ldelim(); }
   if (m.ticket != null) w.uint32(34).string(m.ticket);
+  if (m.shardsMatchChunk != null) w.uint32(40).bool(m.shardsMatchChunk);
+}
+function readAskParityKey(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeAskParityKey(_w: DirectWriter, _m: Message): void {}
+function readParityKey(r: StrictReader, outer: number): Message {
+  const m: Message = { key: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.key = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeParityKey(w: DirectWriter, m: Message): void {
+  if (m.key != null) w.uint32(10).string(m.key);
+}
+function readVouchParity(r: StrictReader, outer: number): Message {
+  const m: Message = { shard: "", key: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.shard = r.string(); break;
+      case 18: m.key = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVouchParity(w: DirectWriter, m: Message): void {
+  if (m.shard != null) w.uint32(10).string(m.shard);
+  if (m.key != null) w.uint32(18).string(m.key);
+}
+function readVouchedParity(r: StrictReader, outer: number): Message {
+  const m: Message = { fingerprint: "", sizeBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.fingerprint = r.string(); break;
+      case 16: m.sizeBytes = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVouchedParity(w: DirectWriter, m: Message): void {
+  if (m.fingerprint != null) w.uint32(10).string(m.fingerprint);
+  if (m.sizeBytes != null) w.uint32(16).uint32(m.sizeBytes);
 }
 function readRecordedStripe(r: StrictReader, outer: number): Message {
   const m: Message = { index: 0, stripe: null, hasCopy: false };
@@ -1757,6 +1826,8 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 338: if (m.needed === undefined) body += 1; m.needed = m.needed == null && !r.merges ? readNeeded(r, r.enter()) : r.merged(tag, m.needed, readNeeded); break;
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readBlocks(r, r.enter()) : r.merged(tag, m.blocks, readBlocks); break;
       case 362: if (m.inspected === undefined) body += 1; m.inspected = m.inspected == null && !r.merges ? readInspected(r, r.enter()) : r.merged(tag, m.inspected, readInspected); break;
+      case 370: if (m.parityKey === undefined) body += 1; m.parityKey = m.parityKey == null && !r.merges ? readParityKey(r, r.enter()) : r.merged(tag, m.parityKey, readParityKey); break;
+      case 378: if (m.vouchedParity === undefined) body += 1; m.vouchedParity = m.vouchedParity == null && !r.merges ? readVouchedParity(r, r.enter()) : r.merged(tag, m.vouchedParity, readVouchedParity); break;
       case 482: if (m.reclaimed === undefined) body += 1; m.reclaimed = m.reclaimed == null && !r.merges ? readReclaimed(r, r.enter()) : r.merged(tag, m.reclaimed, readReclaimed); break;
       case 490: if (m.uncached === undefined) body += 1; m.uncached = m.uncached == null && !r.merges ? readUncached(r, r.enter()) : r.merged(tag, m.uncached, readUncached); break;
       case 498: if (m.rules === undefined) body += 1; m.rules = m.rules == null && !r.merges ? readBucketRules(r, r.enter()) : r.merged(tag, m.rules, readBucketRules); break;
@@ -1792,6 +1863,8 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.vouched != null) { w.uint32(330).fork(); writeVouched(w, m.vouched); w.ldelim(); }
   if (m.needed != null) { w.uint32(338).fork(); writeNeeded(w, m.needed); w.ldelim(); }
   if (m.inspected != null) { w.uint32(362).fork(); writeInspected(w, m.inspected); w.ldelim(); }
+  if (m.parityKey != null) { w.uint32(370).fork(); writeParityKey(w, m.parityKey); w.ldelim(); }
+  if (m.vouchedParity != null) { w.uint32(378).fork(); writeVouchedParity(w, m.vouchedParity); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeBlocks(w, m.blocks); w.ldelim(); }
   if (m.reclaimed != null) { w.uint32(482).fork(); writeReclaimed(w, m.reclaimed); w.ldelim(); }
   if (m.uncached != null) { w.uint32(490).fork(); writeUncached(w, m.uncached); w.ldelim(); }
@@ -6345,6 +6418,10 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Inspected: { read: readInspected, write: writeInspected },
   KnownDigest: { read: readKnownDigest, write: writeKnownDigest },
   RecordStripe: { read: readRecordStripe, write: writeRecordStripe },
+  AskParityKey: { read: readAskParityKey, write: writeAskParityKey },
+  ParityKey: { read: readParityKey, write: writeParityKey },
+  VouchParity: { read: readVouchParity, write: writeVouchParity },
+  VouchedParity: { read: readVouchedParity, write: writeVouchedParity },
   RecordedStripe: { read: readRecordedStripe, write: writeRecordedStripe },
   Vouch: { read: readVouch, write: writeVouch },
   Vouched: { read: readVouched, write: writeVouched },

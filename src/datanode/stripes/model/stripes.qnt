@@ -4,6 +4,8 @@
 ///
 /// With direct shards (P57, P58), a writer stores shards and has its stripe recorded. It may lie at any time: it sends wrong
 /// parity, also under the name of right parity, because it can forge checksums. It cannot forge a ticket.
+///
+/// If the writer asks for it, holders vouch with the fingerprints of their shards (P68). The model takes these to be exact.
 module stripes {
   type Node = int
   type Place = int
@@ -15,9 +17,11 @@ module stripes {
 
   /// `since` maps each replica of every set to the number of the configuration in which it joined (P15).
   type ClusterMap = { number: int, since: Node -> int, joining: Set[Node], wish: Holders }
-  type Step = Idle | Code | DropCopy | Move | TakeOver | Record | Check | Confirm | Restore
+  type Step = Idle | Code | DropCopy | Move | TakeOver | Record | RecordChecked | Check | Confirm | Restore
   /// `hasCompared` is set once the other replicas have said how they store the chunk.
-  type Attempt = { step: Step, asked: Holders, digest: Digest, vouched: Set[Place], hasCompared: bool, isVoid: bool }
+  /// `sawWrong` is set if a holder has vouched with the fingerprint of wrong bytes.
+  type Attempt =
+    { step: Step, asked: Holders, digest: Digest, vouched: Set[Place], hasCompared: bool, sawWrong: bool, isVoid: bool }
   /// `wasVerified` exists only for an invariant: this row has had a copy, or a stripe that was not marked as unchecked.
   type Replica = { row: bool, copy: bool, stripe: Holders, digest: Digest, unchecked: bool, wasVerified: bool, attempt: Attempt }
   /// A shard that its holder wants to delete. `waits` has the replicas that have not yet answered that they do not need it.
@@ -32,6 +36,8 @@ module stripes {
     shards: Set[Shard],
     // The stored shards whose bytes are wrong.
     wrong: Set[Shard],
+    // The shards whose holders remember the fingerprint of right bytes.
+    rightInMemory: Set[Shard],
     dooms: Set[Doom],
     happened: Set[str]
   }
@@ -49,7 +55,8 @@ module stripes {
   pure val NONE: Holders = Map()
   pure val FIRST_WISH: Holders = Map(0 -> 3, 1 -> 4)
   pure val WISHES = Set(NONE, FIRST_WISH, Map(0 -> 3, 1 -> 5))
-  pure val IDLE: Attempt = { step: Idle, asked: NONE, digest: OWN, vouched: Set(), hasCompared: false, isVoid: false }
+  pure val IDLE: Attempt =
+    { step: Idle, asked: NONE, digest: OWN, vouched: Set(), hasCompared: false, sawWrong: false, isVoid: false }
   pure val EMPTY: Replica =
     { row: false, copy: false, stripe: NONE, digest: OWN, unchecked: false, wasVerified: false, attempt: IDLE }
   pure val COPY = { ...EMPTY, row: true, copy: true, wasVerified: true }
@@ -73,7 +80,15 @@ module stripes {
   /// A holder never overwrites a shard.
   pure def storing(t: State, shard: Shard, isWrong: bool): State =
     if (t.shards.contains(shard)) t
-    else { ...t, shards: t.shards.union(Set(shard)), wrong: if (isWrong) t.wrong.union(Set(shard)) else t.wrong }
+    else {
+      ...t,
+      shards: t.shards.union(Set(shard)),
+      wrong: if (isWrong) t.wrong.union(Set(shard)) else t.wrong,
+      rightInMemory:
+        if (not(isWrong)) t.rightInMemory.union(Set(shard))
+        else if (t.planted == "fingerprint-outlasts-its-shard") t.rightInMemory
+        else t.rightInMemory.exclude(Set(shard))
+    }
   def emptied(r: Node, attempt: Attempt): State = {
     val t = having(r, { ...EMPTY, attempt: attempt })
     if (at(r).row) t.noting("row dropped") else t
@@ -180,7 +195,12 @@ module stripes {
     val after =
       if (not(t.shards.contains(shard))) a
       else if (isCompared and t.wrong.contains(shard) != isSourceWrong) { ...a, step: Restore, asked: NONE }
-      else { ...a, vouched: a.vouched.union(Set(place)) }
+      else {
+        ...a,
+        vouched: a.vouched.union(Set(place)),
+        // A holder that remembers no fingerprint reads its shard.
+        sawWrong: a.sawWrong or (a.step == RecordChecked and t.wrong.exclude(t.rightInMemory).contains(shard))
+      }
     s' = {
       ...t,
       replicas: s.replicas.set(r, { ...at(r), attempt: after }),
@@ -194,18 +214,20 @@ module stripes {
     else if (a.step == TakeOver) a.vouched.size() >= K
     else if (a.step == Record and breaks("writer-stripe-recorded-unvouched")) true
     else if (a.step == Record and breaks("recorded-with-k-vouches")) a.vouched.size() >= K
+    else if (a.step == RecordChecked and breaks("checked-with-k-fingerprints")) a.vouched.size() >= K
     else if (a.step == Code and breaks("coded-with-k")) a.vouched.size() >= K
     else if (a.step == Move and breaks("moved-unasked")) true
     else a.vouched == PLACES
 
   /// When a stripe is taken over, the places of holders that did not answer stay empty. A writer's stripe is recorded and
-  /// taken over as unchecked. Its check reads all shards, and ends with a copy if one is wrong (P58).
+  /// taken over as unchecked. Its check reads all shards, and ends with a copy if one is wrong (P58). A stripe whose
+  /// fingerprints are right is recorded as checked, and any other is refused (P68).
   action finish = {
     nondet r = attempting.filter(r => mayFinish(at(r).attempt)).oneOf()
     val a = at(r).attempt
     val taken = PLACES.mapBy(p => if (a.vouched.contains(p) or breaks("taken-over-unasked")) a.asked.get(p) else NO_HOLDER)
     val ended = { ...at(r), attempt: IDLE }
-    val unchecked = a.digest != OWN and not(a.step == TakeOver and breaks("checked-by-take-over"))
+    val unchecked = a.digest != OWN and a.step != RecordChecked and not(a.step == TakeOver and breaks("checked-by-take-over"))
     val wasVerified = at(r).wasVerified or not(unchecked)
     val recorded = { ...EMPTY, row: true, stripe: a.asked, digest: a.digest, unchecked: unchecked, wasVerified: wasVerified }
     val checked = { ...ended, unchecked: false, wasVerified: true }
@@ -215,6 +237,9 @@ module stripes {
       if (a.isVoid) having(r, ended)
       else if (a.step == TakeOver) having(r, { ...recorded, stripe: taken }).noting("taken over")
       else if (a.step == Record) having(r, recorded).noting("recorded")
+      else if (a.step == RecordChecked and a.sawWrong and not(breaks("fingerprints-not-compared")))
+        having(r, ended).noting("wrong parity refused")
+      else if (a.step == RecordChecked) having(r, recorded).noting("recorded as checked")
       else if (a.step == Confirm) having(r, checked).noting("result taken")
       else if (a.step == Check and isRight) having(r, checked).noting("checked")
       else if (a.step == Check or a.step == Restore) (if (canRead(r)) having(r, COPY).noting(restored) else having(r, ended))
@@ -226,7 +251,11 @@ module stripes {
   action crash = {
     nondet node = attempting.union(s.dooms.map(d => d.shard.holder)).oneOf()
     val t = if (REPLICAS.contains(node)) having(node, { ...at(node), attempt: IDLE }) else s
-    s' = { ...t, dooms: s.dooms.filter(d => d.shard.holder != node) }
+    s' = {
+      ...t,
+      dooms: s.dooms.filter(d => d.shard.holder != node),
+      rightInMemory: s.rightInMemory.filter(x => x.holder != node)
+    }
   }
 
   // -------------------------------------------------------------------------------------------------------- writer
@@ -244,12 +273,13 @@ module stripes {
   action beginRecord = {
     nondet r = idle.filter(r => mapOf(r).wish != NONE).oneOf()
     nondet digest = TICKETS.oneOf()
+    nondet kind = Set(Record, RecordChecked).oneOf()
     val claimed = WISHES.exclude(Set(NONE)).union(Set(Map(0 -> 3, 1 -> 3)))
     nondet holders = claimed.filter(h => h == mapOf(r).wish or breaks("writer-names-holders")).oneOf()
     all {
       not(at(r).row) or breaks("writer-stripe-replaces-a-row"),
       not(mapOf(r).joining.contains(r)) or breaks("recorded-while-joining"),
-      s' = having(r, { ...at(r), attempt: { ...IDLE, step: Record, asked: holders, digest: digest } })
+      s' = having(r, { ...at(r), attempt: { ...IDLE, step: kind, asked: holders, digest: digest } })
     }
   }
 
@@ -360,6 +390,7 @@ module stripes {
       hasWriter: false,
       shards: shardsAt(FIRST_WISH, OWN),
       wrong: Set(),
+      rightInMemory: Set(),
       dooms: Set(),
       happened: Set()
     }
@@ -392,6 +423,7 @@ module stripes {
       hasWriter: true,
       shards: TICKETS.map(ticket => shardsAt(FIRST_WISH, ticket)).flatten(),
       wrong: lies.map(ticket => shardAt(FIRST_WISH, PARITY, ticket)),
+      rightInMemory: TICKETS.exclude(lies).map(ticket => shardAt(FIRST_WISH, PARITY, ticket)),
       dooms: Set(),
       happened: Set()
     }
@@ -414,6 +446,7 @@ module stripes {
       hasWriter: true,
       shards: shardsAt(FIRST_WISH, 1),
       wrong: Set(),
+      rightInMemory: Set(),
       dooms: Set(),
       happened: Set()
     }.storing(shardAt(moved, PARITY, 1), isWrong)
@@ -460,6 +493,8 @@ module stripes {
   action stepResting = any { workWithWriter, workWithWriter, workWithWriter, any { storeShard, putCopy, adopt } }
   /// For runs in which holders collect the writer's shards while its stripe is recorded.
   action stepRecording = any { workWithWriter, collect, collect }
+  /// For runs in which a shard is collected, and stored again by the writer, before its stripe is recorded.
+  action stepReplacing = any { workWithWriter, collect, collect, storeShard }
   /// For runs in which a shard is collected, and stored again by the writer, while its stripe is being taken over.
   action stepForging = any {
     all { s.shards.contains(shardAt(FIRST_WISH, PARITY, 1)), collect },

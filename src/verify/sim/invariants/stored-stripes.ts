@@ -6,7 +6,15 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../../core/clu
 import { decodeData } from "../../../core/erasure/reed-solomon.ts";
 import { roleForChunk } from "../../../core/register/holdings.ts";
 import type { Stripe } from "../../../core/wire/messages.ts";
-import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardBytesOf, shardName } from "../../../core/wire/stripe.ts";
+import {
+  awaitsScrub,
+  checksumOfShard,
+  chunkOfShard,
+  hasSameShards,
+  NO_HOLDER,
+  shardBytesOf,
+  shardName,
+} from "../../../core/wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { holdersOfShard } from "./stripes.ts";
@@ -58,6 +66,7 @@ function validateWish(view: DiskView, { files, store }: Disk, chunk: ChunkId, si
   if (!Bun.deepEquals(stripe.holders, wanted)) return `shards at ${stripe.holders} instead of ${wanted}`;
   if (replicas.every((disk) => disk !== undefined)) {
     if (stripe.unchecked) return "an unchecked stripe";
+    if (awaitsScrub(stripe)) return "a stripe that no scrub has checked";
     const isOnly = replicas.every((disk) => hasSameShards(disk.store.stripeOf(chunk)?.stripe ?? stripe, stripe));
     if (!isOnly) return "one of two different stripes";
   }

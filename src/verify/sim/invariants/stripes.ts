@@ -7,7 +7,7 @@
  * - P40, P41: A copy is coded with all holders, and dropped only with all of them, after the time in the map.
  * - P43: A stripe that is taken over has k holders. A node that is removed holds no shard that a stripe names.
  * - P57, P58: A writer's stripe replaces neither a copy nor another stripe, and has a different holder for each shard. It counts
- *   as checked only if its parity is right.
+ *   as checked only if its parity is right. P68: The same holds for a stripe that is recorded after a check of fingerprints.
  *
  * Shards that a fault has harmed are exempt. So are disks of which a copy has served, because each knows only its own past.
  */
@@ -19,8 +19,10 @@ import { encodeStripe } from "../../../core/erasure/encode-stripe.ts";
 import type { Clock } from "../../../core/ports.ts";
 import type { Stripe } from "../../../core/wire/messages.ts";
 import {
+  awaitsScrub,
   chunkOfShard,
   hasSameShards,
+  hasUsableShards,
   isShardName,
   isWritersStripe,
   NO_HOLDER,
@@ -43,6 +45,8 @@ export const STRIPE_STEPS = [
   "collect",
   "direct",
   "check",
+  "fingerprints",
+  "first-scrub",
 ] as const;
 export type StripeStep = (typeof STRIPE_STEPS)[number];
 
@@ -96,8 +100,10 @@ export class StripeInvariants {
     };
     if (before !== undefined && !hasSameShards(before.stripe, stripe))
       this.#violations.found("P57", `${disk.key} replaced its stripe of ${chunk} with another one`);
-    if (!hasCopy && !stripe.unchecked && (before === undefined || before.stripe.unchecked)) this.#checkParity(disk, now);
+    if (!hasCopy && hasUsableShards(stripe) && (before === undefined || before.stripe.unchecked)) this.#checkParity(disk, now);
     if (before?.stripe.unchecked && !stripe.unchecked) this.#count("check");
+    if (before === undefined && awaitsScrub(stripe)) this.#count("fingerprints");
+    if (before !== undefined && awaitsScrub(before.stripe) && stripe.chunkDigest) this.#count("first-scrub");
     if (before === undefined) {
       if (isWritersStripe(stripe)) this.#recordedWriters(disk, now);
       if (hasCopy) needs(stripe.k + stripe.m, "P40", "code");
@@ -134,7 +140,11 @@ export class StripeInvariants {
     if (data.length < stripe.k) return;
     const made = encodeStripe(Buffer.concat(data).subarray(0, stripe.sizeBytes), stripe, { digest: stripe.digest });
     const isRight = hasSameShards(made.stripe, stripe);
-    this.#violations.check(isRight, "P58", () => `${disk.key} relies on a stripe of ${chunk} whose parity is wrong`);
+    this.#violations.check(
+      isRight,
+      stripe.parityChecked ? "P68" : "P58",
+      () => `${disk.key} relies on a stripe of ${chunk} whose parity is wrong`,
+    );
   }
 
   #dropped(disk: Disk, { chunk, hasCopy }: StripeRow): void {

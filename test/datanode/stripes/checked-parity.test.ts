@@ -1,0 +1,291 @@
+/** Parity that is checked by fingerprints before the acknowledgement (P68), in a simulated cluster without random faults. */
+import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import { ChunkChooser } from "../../../src/client/chunks/chunk-chooser.ts";
+import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
+import type { Client } from "../../../src/client/client.ts";
+import { checksumOf, sha256, warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import * as reedSolomon from "../../../src/core/erasure/reed-solomon.ts";
+import { awaitsScrub, isShardName } from "../../../src/core/wire/stripe.ts";
+import { LIARS_FILE, LyingWriter } from "../../../src/verify/sim/lying-writer.ts";
+import { collect } from "../../client/fakes.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+
+const BYTES = Uint8Array.from({ length: 4096 }, (_, at) => (at * 7 + (at >> 8)) % 251);
+
+let cluster: MemoryCluster;
+let client: Client;
+beforeAll(() => warmUpChecksums(8));
+afterEach(() => expect(cluster.fatal).toEqual([]));
+
+/** Only the test begins a scrub. */
+async function start({ isUpgraded = true } = {}) {
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 }, 1, "comparing");
+  await cluster.until(cluster.superNode.setStorage({ k: 2, m: 2, dropCopiesAfterMs: 0, directShards: true }));
+  client = await cluster.client();
+  if (isUpgraded) await cluster.until(client.upgradeStore());
+  cluster.runtime.advance(2_000);
+  client = await cluster.client("writer");
+}
+
+const liar = (isFingerprinted = true) => new LyingWriter({ ...cluster.rawClient("liar"), isFingerprinted }, cluster.map);
+const names = () => cluster.map.nodes.flatMap(({ number }) => cluster.disk(number).files.names());
+const copies = () => names().filter((name) => !isShardName(name)).length;
+const stripes = () => cluster.map.nodes.flatMap(({ number }) => cluster.disk(number).store.stripesAfter("", 99));
+const stateOf = ({ stripe }) => (stripe.unchecked ? "unchecked" : awaitsScrub(stripe) ? "awaits the scrub" : "checked");
+const states = () => stripes().map(stateOf);
+const thrice = (value) => Array(3).fill(value);
+const read = async () => (await cluster.until(client.read("/f"))).bytes;
+
+async function put(writer = client) {
+  await cluster.until(writer.put("/f", BYTES.slice()));
+  cluster.runtime.advance(100);
+}
+
+/** Returns a function that counts the files that the DataNodes have read since this call. */
+function countReads() {
+  const spies = cluster.members.flatMap(({ files }) => [spyOn(files, "read"), spyOn(files, "readRange")]);
+  return () => spies.flatMap(({ mock }) => mock.calls).length;
+}
+
+function scrub(members = cluster.members) {
+  for (const { node } of members) node.repairs.scrub.force();
+  const isDone = () => members.every(({ node }) => node.repairs.scrub.state.finishedAtMs > 0);
+  expect(cluster.runtime.advanceUntil(isDone, 30_000)).toBe(true);
+}
+
+/** Flips a bit in the parity of the next stripes that are encoded. The check of fingerprints encodes shorter shards. */
+function flipParity(count) {
+  const { encodeParity } = reedSolomon;
+  let left = count;
+  return spyOn(reedSolomon, "encodeParity").mockImplementation((data, parity) => {
+    encodeParity(data, parity);
+    if (data[0].length > 16 && left-- > 0) parity[1][1_000] ^= 4;
+  });
+}
+
+test("a direct put is checked before its acknowledgement, and no shard is read for that, then or later", async () => {
+  await start();
+  const reads = countReads();
+  const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
+  await put();
+  expect([states(), copies()]).toEqual([thrice("awaits the scrub"), 0]);
+  cluster.runtime.advance(20_000);
+  expect([reads(), opened.flatMap(({ mock }) => mock.calls)]).toEqual([0, []]);
+  expect((await cluster.until(client.status())).storage).toMatchObject({ uncheckedBytes: 0, settled: true });
+  expect(await read()).toEqual(BYTES);
+});
+
+test("a writer whose parity has a wrong bit is refused, and sends copies", async () => {
+  await start();
+  using _fault = flipParity(1);
+  await put();
+  expect([states(), copies()]).toEqual([[], 3]);
+  expect(await read()).toEqual(BYTES);
+});
+
+test("a writer that saves space encodes the chunk again instead", async () => {
+  await start();
+  using _fault = flipParity(2);
+  await put(client.savingSpace());
+  expect([states(), copies()]).toEqual([thrice("awaits the scrub"), 0]);
+  expect(await read()).toEqual(BYTES);
+});
+
+test("a put fails if a bit flips in the chunk after its checksum was computed", async () => {
+  await start();
+  const { choose } = ChunkChooser.prototype;
+  using _fault = spyOn(ChunkChooser.prototype, "choose").mockImplementation(async function (index, bytes) {
+    const choice = await choose.call(this, index, bytes);
+    bytes[10] ^= 1;
+    return choice;
+  });
+  const outcome = await cluster.until(
+    client.put("/f", BYTES.slice()).then(
+      () => "done",
+      ({ code }) => code,
+    ),
+  );
+  expect([outcome, names()]).toEqual(["QUORUM_UNAVAILABLE", []]);
+});
+
+test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
+  "no replica records a stripe with the lie %s",
+  async (lie) => {
+    await start();
+    await cluster.until(liar().tell(lie));
+    expect(names().length).toBeGreaterThan(2);
+    expect(stripes()).toEqual([]);
+  },
+);
+
+test("below store level 6, a direct put is checked afterwards, and leaves nothing that release 0.9.0 would misread", async () => {
+  await start({ isUpgraded: false });
+  await put();
+  expect(states()).toEqual(thrice("unchecked"));
+  cluster.runtime.advance(15_000);
+  expect([states(), cluster.map.storeLevel]).toEqual([thrice("checked"), 2]);
+  expect(stripes().filter(({ stripe }) => stripe.parityChecked)).toEqual([]);
+});
+
+test("the stripe of a released client is checked afterwards, whatever marks it has", async () => {
+  await start();
+  await cluster.until(liar(false).tell("claims-checked"));
+  expect(stripes().map(({ stripe }) => [stripe.unchecked, Boolean(stripe.parityChecked)])).toEqual(thrice([true, false]));
+});
+
+test("a holder that has restarted since it got its shard reads it for the fingerprint", async () => {
+  await start();
+  const writer = liar();
+  const written = writer.encode();
+  const [early, late] = writer.replicas.filter((node) => node !== 3);
+  await cluster.until(writer.write(written, [early]));
+  cluster.crash(3);
+  cluster.restart(3);
+  cluster.runtime.advance(2_000);
+  const reads = countReads();
+  expect(await cluster.until(writer.record(late, written))).toBe("done");
+  expect([states(), reads()]).toEqual([Array(2).fill("awaits the scrub"), 1]);
+});
+
+test("holders that have used another key than a restarted DataNode read their shards, but only for a while", async () => {
+  await start();
+  await put();
+  cluster.crash(1);
+  cluster.restart(1);
+  cluster.runtime.advance(3_000);
+  const reads = countReads();
+  await cluster.until(client.put("/g", BYTES));
+  cluster.runtime.advance(11_000);
+  const readsAfterRestart = reads();
+  await cluster.until(client.put("/h", BYTES));
+  cluster.runtime.advance(100);
+  expect([copies(), new Set(states())]).toEqual([0, new Set(["awaits the scrub"])]);
+  expect(readsAfterRestart).toBeGreaterThan(0);
+  expect(reads()).toBe(readsAfterRestart);
+});
+
+test("a range is read from one shard before the first scrub", async () => {
+  await start();
+  await put();
+  const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
+  const bytes = await cluster.until(client.get("/f", { range: { start: 10, end: 19 } }).then(({ body }) => collect(body)));
+  expect(bytes).toEqual(BYTES.subarray(10, 20));
+  expect(opened.flatMap(({ mock }) => mock.calls).length).toBe(1);
+});
+
+test("in the first scrub, one replica compares the stripe with the chunk's checksum, and the others take its result", async () => {
+  await start();
+  await put();
+  const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
+  scrub();
+  expect(states()).toContain("checked");
+  scrub();
+  expect(stripes().map(({ stripe }) => stripe.chunkDigest)).toEqual(thrice(sha256(BYTES)));
+  expect(opened.flatMap(({ mock }) => mock.calls).length).toBe(2);
+});
+
+test("a check that the scrub could not finish counts as unchecked, and ends when the DataNode is back", async () => {
+  await start();
+  const writer = liar();
+  const written = writer.encode();
+  await cluster.until(writer.write(written));
+  const [first, second, third] = writer.replicas;
+  cluster.crash(third);
+  scrub([cluster.member(second)]);
+  expect(states().sort()).toEqual(["awaits the scrub", "awaits the scrub", "unchecked"]);
+  cluster.restart(third);
+  cluster.runtime.advance(30_000);
+  const digests = [first, second].map((node) => cluster.disk(node).store.stripeOf(writer.chunk).stripe.chunkDigest || "");
+  expect(digests).toEqual(["", sha256(writer.bytes)]);
+});
+
+test("a replica that takes over a stripe that awaits the scrub reads no shard", async () => {
+  await start();
+  const writer = liar();
+  const written = writer.encode();
+  await cluster.until(writer.write(written, writer.replicas.slice(1)));
+  const wanted = { chunk: writer.chunk, owner: LIARS_FILE, checksum: written.stripe.checksum };
+  const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
+  expect(await cluster.until(cluster.member(writer.replicas[0]).node.stripes.steps.takeOver(wanted))).toBe("taken");
+  cluster.runtime.advance(15_000);
+  expect([states(), opened.flatMap(({ mock }) => mock.calls)]).toEqual([thrice("awaits the scrub"), []]);
+});
+
+/** A stripe with right parity whose data shards are not the chunk that it names. Only a malicious writer makes one. */
+async function stripeOfOtherBytes() {
+  await start();
+  const writer = liar();
+  const written = writer.encode();
+  const checksum = checksumOf(BYTES);
+  await cluster.until(writer.write({ ...written, stripe: { ...written.stripe, checksum } }));
+  expect(states()).toEqual(thrice("awaits the scrub"));
+  return {
+    first: cluster.member(writer.replicas[0]),
+    row: { chunk: writer.chunk, owner: LIARS_FILE, checksum, sizeBytes: 4096 },
+  };
+}
+
+test("the first scrub reports shards that give other bytes than their chunk's checksum, and all replicas stop serving them", async () => {
+  const { first } = await stripeOfOtherBytes();
+  scrub([first]);
+  cluster.runtime.advance(100);
+  expect(first.node.repairs.scrub.found).toBe(1);
+  expect(stripes().map(({ stripe }) => [stripe.unchecked, Boolean(stripe.parityChecked)])).toEqual(thrice([true, false]));
+});
+
+test("shards that await the scrub count as intact only if they give their chunk", async () => {
+  const { first, row } = await stripeOfOtherBytes();
+  expect(await cluster.until(first.node.stripes.steps.hasIntactShards(row))).toBe(false);
+});
+
+/** Delays the shards for dn-3. `delayMsOf` gets the number of the shard. */
+function delayShards(delayMsOf) {
+  const { put } = ChunkStores.prototype;
+  let sent = 0;
+  return spyOn(ChunkStores.prototype, "put").mockImplementation(async function (node, name, ...rest) {
+    if (node === 3 && isShardName(name)) await sleep(cluster.runtime.timers, delayMsOf(sent++));
+    return await put.call(this, node, name, ...rest);
+  });
+}
+
+test("a holder that is seconds behind gets its shards, as long as it keeps storing some", async () => {
+  await start();
+  const { clock } = cluster.runtime;
+  const beganMs = clock.monotonicMs();
+  using _queue = delayShards((number) => beganMs + 2_000 * (number + 1) - clock.monotonicMs());
+  await cluster.until(client.put("/f", Buffer.concat(Array(8).fill(BYTES))));
+  expect([copies(), names().length]).toEqual([0, 8 * 4]);
+});
+
+test("a scan for unneeded shards spares those of a writer at first, and deletes them if no stripe follows", async () => {
+  await start();
+  const writer = liar();
+  await cluster.until(writer.sendShards(writer.encode()));
+  for (const { node } of cluster.members) node.stripes.peerIsBack();
+  cluster.runtime.advance(15_000);
+  expect(names().length).toBe(4);
+  expect(cluster.runtime.advanceUntil(() => names().length === 0, 30_000)).toBe(true);
+});
+
+test("a frozen holder delays one put by less than three seconds, and the next one not at all", async () => {
+  await start();
+  using _frozen = delayShards(() => 3_600_000);
+  const tookMs = async (path) => {
+    const beganMs = cluster.runtime.clock.monotonicMs();
+    await cluster.until(client.put(path, Buffer.concat(Array(8).fill(BYTES))));
+    return cluster.runtime.clock.monotonicMs() - beganMs;
+  };
+  expect(await tookMs("/f")).toBeWithin(2_000, 3_000);
+  expect(await tookMs("/g")).toBeLessThan(200);
+});
+
+test("a read that has waited for a shard does not make the next put send copies", async () => {
+  await start();
+  await put();
+  for (const { node } of cluster.members.filter(({ number }) => number === stripes()[0].stripe.holders[0]))
+    spyOn(node.stripes.shards, "open").mockImplementation(() => new Promise(() => {}));
+  expect(await read()).toEqual(BYTES);
+  await cluster.until(client.put("/g", BYTES));
+  expect(copies()).toBe(0);
+});
