@@ -1,3 +1,4 @@
+import type { BufferSource } from "../core/base/memory/buffer-pool.ts";
 import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, OpenSpill, Runtime, SessionDialer } from "../core/ports.ts";
 import { HeardCounter } from "../core/register/heard-counter.ts";
 import { CallerCache } from "./chunks/chunk-cache.ts";
@@ -38,6 +39,8 @@ export interface Assembly extends Connections {
   readonly soleReplicaTimeoutMs?: number | undefined;
   /** Opens a temporary file for an upload whose content arrives slowly. Without it, such uploads stay in memory. */
   readonly openSpill?: OpenSpill | undefined;
+  /** Memory for uploads that the DataNodes of this machine can read without a copy. */
+  readonly sharedMemory?: BufferSource | undefined;
   /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
   /** Only gateways have one. */
@@ -59,6 +62,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   holder.onWaiting = assembly.onWaiting;
   const limits = transferLimits(runtime);
   limits.memory.openDiskSpill ??= assembly.openSpill;
+  if (assembly.sharedMemory !== undefined) limits.sendFrom(assembly.sharedMemory);
   const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);

@@ -7,6 +7,7 @@ import { HttpConnections } from "../adapters/transport/http/connections.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
 import { askCertificate } from "../adapters/transport/http/introduction.ts";
 import { type FindLocalFiles, LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
+import { mappedBuffers } from "../adapters/transport/http/memory-files.ts";
 import { SharedBodies } from "../adapters/transport/http/shared-bodies.ts";
 import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
 import { credentialsOf, onBehalfOf } from "../core/access/credentials.ts";
@@ -91,6 +92,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}, { 
     retryTimeoutMs: options.retryTimeoutMs,
     soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
     openSpill: options.openSpill,
+    sharedMemory: isLocal && !findFiles ? mappedBuffers : undefined,
     chunkCache: options.chunkCache,
     cacheGroup: options.cacheGroup,
     isLocal,

@@ -5,7 +5,7 @@ import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { MIB } from "../../../core/limits.ts";
 import type { Caller } from "../../../core/ports.ts";
 import { OpenLimit } from "../open-limit.ts";
-import { sharedBodyOf } from "./shared-bodies.ts";
+import { sharedBodyOf } from "./received-memory.ts";
 
 /** Chunk bodies that a DataNode receives in one piece at a time. Beyond this limit they arrive in small pieces. */
 export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
@@ -27,12 +27,13 @@ export async function* receivedPieces(request: Request, { address }: Caller): As
   const shared = sharedBodyOf(request);
   const sizeBytes = shared?.sizeBytes ?? Number(request.headers.get("content-length") ?? Number.POSITIVE_INFINITY);
   const leave = slotFor(sizeBytes, address);
-  const whole = takenWholeBytes + sizeBytes <= limitToBudget("receivedChunks", BODIES_WHOLE_BYTES_MAX);
+  // Shared memory belongs to the client, so it needs none of ours.
+  const whole = shared === undefined && takenWholeBytes + sizeBytes <= limitToBudget("receivedChunks", BODIES_WHOLE_BYTES_MAX);
   if (whole) takenWholeBytes += sizeBytes;
   try {
+    if (shared !== undefined) return yield* shared.pieces();
     // Once `request.body` has been accessed, `bytes()` often returns memory that is not aligned for a direct write.
-    const pieces = shared?.pieces(whole ? sizeBytes : MIB / 2) ?? (whole ? [request.bytes()] : piecesOf(request.body));
-    for await (const piece of pieces) {
+    for await (const piece of whole ? [request.bytes()] : piecesOf(request.body)) {
       yield piece;
       freeBytes(piece);
     }

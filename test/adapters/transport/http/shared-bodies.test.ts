@@ -1,25 +1,23 @@
 /** Chunks that reach a real HTTP server and real files through shared memory. */
 import { describe, expect, test } from "bun:test";
 import { randomBytes, randomUUID } from "node:crypto";
-import { closeSync, existsSync, openSync, readdirSync, readlinkSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { DiskChunkFiles } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
 import { KEY_BYTES, SealingKey } from "../../../../src/adapters/storage/files/sealing-key.ts";
 import { CHECKSUM_HEADER, chunkTarget, OWNER_HEADER } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { HttpConnections, type HttpRequest } from "../../../../src/adapters/transport/http/connections.ts";
+import { mappedBuffers } from "../../../../src/adapters/transport/http/memory-files.ts";
+import { sharedBodyOf } from "../../../../src/adapters/transport/http/received-memory.ts";
 import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
-import {
-  PAUSED_BODIES,
-  SHARED_HEADER,
-  SharedBodies,
-  sharedBodyOf,
-} from "../../../../src/adapters/transport/http/shared-bodies.ts";
+import { PAUSED_BODIES, SHARED_HEADER, SharedBodies } from "../../../../src/adapters/transport/http/shared-bodies.ts";
 import { openLink } from "../../../../src/adapters/transport/links.ts";
 import { checksumOf } from "../../../../src/core/base/checksum.ts";
-import { newBytes } from "../../../../src/core/base/memory/buffer-pool.ts";
+import { BufferPool, newBytes } from "../../../../src/core/base/memory/buffer-pool.ts";
 import { CHUNK_BYTES_MAX, MIB } from "../../../../src/core/limits.ts";
 import type { BulkHandler } from "../../../../src/core/ports.ts";
+import { until } from "../../../support/patience.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
 const temporary = temporaryDirs();
@@ -149,19 +147,78 @@ describe.if(process.platform === "linux")("shared bodies", () => {
     closeSync(file);
   });
 
-  test("keep their bytes for a DataNode that still reads them in pieces after the request was aborted", async () => {
+  test("keep their bytes for a DataNode that still reads them after the request was aborted", async () => {
     using node = started();
-    const read: Uint8Array[] = [];
+    let piece: Uint8Array;
     let pieces: Generator<Uint8Array>;
     const aborted = node.put(BYTES, (fields) => {
       const headers = { [SHARED_HEADER]: fields.join(" "), "content-length": "0" };
-      pieces = sharedBodyOf(new Request(`http://${node.http}`, { headers })).pieces(100_000) as Generator<Uint8Array>;
-      read.push(pieces.next().value);
+      pieces = sharedBodyOf(new Request(`http://${node.http}`, { headers })).pieces();
+      piece = pieces.next().value;
       throw new Error("aborted");
     });
     await expect(aborted).rejects.toThrow("aborted");
     expect(await node.put(randomBytes(2 * MIB))).toEqual(["memory"]);
-    expect(BYTES.equals(Buffer.concat([...read, ...pieces]))).toBe(true);
+    expect(BYTES.equals(piece)).toBe(true);
+    pieces.return(undefined);
     expect(node.openFiles()).toBe(1);
+  });
+});
+
+describe.if(process.platform === "linux")("mapped buffers", () => {
+  function pooled(sizeBytes = MIB) {
+    const pool = new BufferPool(4 * MIB);
+    pool.source = mappedBuffers;
+    const taken = pool.take(sizeBytes);
+    taken.set(randomBytes(sizeBytes));
+    return { pool, body: Buffer.from(taken.buffer, 0, sizeBytes), secret: mappedBuffers.fileOf(taken)?.secret };
+  }
+  const isMapped = (secret) => readFileSync("/proc/self/maps", "utf8").includes(secret);
+
+  test("are sent without a copy, whole and in parts, also when they are filled again", async () => {
+    using node = started();
+    const { pool, body, secret } = pooled();
+    for (const part of [body, body.subarray(MIB / 2), body.subarray(1, 1_000)]) {
+      body.set(randomBytes(MIB));
+      expect(await node.put(part)).toEqual(["memory"]);
+    }
+    expect([...node.secrets]).toEqual([secret]);
+    pool.give(body);
+    expect(pool.take(MIB).buffer).toBe(body.buffer);
+    pool.give(body);
+    pool.clear();
+    expect(node.openFiles()).toBe(0);
+    await until(() => !isMapped(secret), "the DataNode has ended its mapping");
+  });
+
+  test("are not reused after a failed request, because its DataNode may still read them", async () => {
+    using node = started();
+    const { pool, body } = pooled();
+    const failing = node.put(body, () => {
+      throw new Error("no answer");
+    });
+    await expect(failing).rejects.toThrow("no answer");
+    pool.give(body);
+    const next = pool.take(MIB);
+    expect([next.buffer === body.buffer, node.openFiles()]).toEqual([false, 0]);
+    pool.abandon(next);
+  });
+
+  test("reach a DataNode of a release that refuses their start through the socket", async () => {
+    using node = started();
+    const { pool, body } = pooled();
+    const refuseStart = (fields) => (fields.length > 4 ? ["malformed"] : fields);
+    expect(await node.put(body, refuseStart)).toEqual(["memory"]);
+    expect(await node.put(body.subarray(4_096), refuseStart)).toEqual([expect.stringContaining("malformed"), "socket"]);
+    pool.abandon(body);
+  });
+
+  test("need a bounded number of descriptors, and come from the heap beyond it", () => {
+    const pool = new BufferPool(0);
+    pool.source = mappedBuffers;
+    const taken = Array.from({ length: 200 }, () => pool.take(MIB / 4));
+    expect(taken.filter((bytes) => mappedBuffers.fileOf(bytes)).length).toBeWithin(1, 97);
+    for (const bytes of taken) pool.abandon(bytes);
+    expect(taken.filter((bytes) => mappedBuffers.fileOf(bytes))).toEqual([]);
   });
 });
