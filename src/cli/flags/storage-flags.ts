@@ -1,7 +1,9 @@
 /** An erasure code as people type it, and the flags that go with it. */
+
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseDuration } from "../../core/base/units.ts";
+import { SNAPSHOT_CAVEAT } from "../../core/cluster/capacity/code-advice.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/storage.ts";
 import { validateStorage } from "../../core/cluster/capacity/storage-plan.ts";
@@ -15,8 +17,7 @@ export const storageOptions = {
     }),
   directShards: () =>
     Option.Boolean("--direct-shards", {
-      description:
-        "clients write shards instead of copies, which is faster but a disk snapshot can lose files that are written while it is taken; --no-direct-shards turns this off (default: unchanged, initially off)",
+      description: `clients write shards instead of copies, which is faster; ${SNAPSHOT_CAVEAT}; --no-direct-shards turns this off (default: unchanged, initially off)`,
     }),
   acceptRisk: () =>
     Option.Boolean("--accept-risk", false, {

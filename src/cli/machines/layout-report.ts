@@ -13,14 +13,17 @@ const REPORTS_MS = 5 * HEARTBEAT_MS;
 const POLL_MS = 200;
 
 /** The figures come from the running cluster and not from the plan, because a SuperNode may have failed to start. */
-export async function describeLayout({ address, runtime, signal }: StartedCluster): Promise<readonly string[]> {
+export async function describeLayout(
+  { address, runtime, signal }: StartedCluster,
+  variables: string,
+): Promise<readonly string[]> {
   try {
     const client = await connect({ addresses: [address], runtime, cacheDir: null });
     try {
       for (const isLate = deadline(runtime.clock, REPORTS_MS); ; await Bun.sleep(POLL_MS)) {
         const status = await client.status({ eventual: true });
         const layout = layoutOf(await newestMap(client, status), status);
-        if (layout !== undefined || isLate() || signal.aborted) return formatLayout(layout);
+        if (layout !== undefined || isLate() || signal.aborted) return formatLayout(layout, variables);
       }
     } finally {
       await client.close();

@@ -215,7 +215,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
       await takeover?.copy(started(), move.hooksFor(started(), declareStorage));
       if (stopping.signal.aborted) return;
     }
-    if (plan.isNew && own === list[0]) for (const line of await describeLayout(started())) say(line);
+    if (plan.isNew && own === list[0]) for (const line of await describeLayout(started(), commandVariables(own, port))) say(line);
     const opened = await front.open(() => machine.record?.token ?? "");
     command.onEndpoint(opened.s3.endpoint);
     await machine.noteHttps(wanted.s3.tls !== undefined);
@@ -282,11 +282,15 @@ interface Running extends OpenFront {
   readonly port: number;
 }
 
+/** What precedes a suggested command. Without it, commands reach the store at the default port, which may be another one. */
+function commandVariables(own: ListedMachine, port: number): string {
+  return port === DEFAULTS.supernode.port ? "" : shellCommand`QDFS_SERVER_DIR=${own.directories[0] ?? ""} `;
+}
+
 function printReady(output: Output, { machine, list, own, port, s3, page }: Running, isSecretShown: boolean): void {
   const { clusterId = "", token = "" } = machine.record ?? {};
   const processes = machine.serving;
-  // Without the variable, commands reach the store at the default port, which may be another one.
-  const variable = port === DEFAULTS.supernode.port ? "" : shellCommand`QDFS_SERVER_DIR=${own.directories[0] ?? ""} `;
+  const variable = commandVariables(own, port);
   const size = `${formatMany(countDisks(list), "disk")} on ${formatMany(list.length, "machine")}`;
   const words = [
     `${list.length === 1 ? "This machine" : own.name} serves cluster ${clusterId}, which has ${size}. Press Ctrl-C to stop it.`,

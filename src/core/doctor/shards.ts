@@ -2,8 +2,16 @@
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
+import { codeCommand, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
 import { whyCodeDoesNotFit } from "../cluster/capacity/domains.ts";
-import { DOWN_NODE_LIMIT, formatCode, formatStorageWork, thinStripes, waitingPlaces } from "../cluster/capacity/storage.ts";
+import {
+  type Code,
+  DOWN_NODE_LIMIT,
+  formatCode,
+  formatStorageWork,
+  thinStripes,
+  waitingPlaces,
+} from "../cluster/capacity/storage.ts";
 import { fittingCode } from "../cluster/capacity/storage-plan.ts";
 import { lacksShards } from "../cluster/health/health.ts";
 import { isGone, standingOf } from "../cluster/map/standing.ts";
@@ -100,5 +108,11 @@ function codeFits({ map, status }: Observations): readonly DoctorFinding[] {
   if (code === undefined || status === undefined || status.bytes < WORTH_CODING_BYTES) return [];
   const saved = formatSize(Math.round(status.bytes * (map.policy.n - 1 - code.m / code.k)));
   const what = `the erasure code ${formatCode(code)} fits this cluster, and would free up to ${saved}`;
-  return [finding("code-fits", "note", what, { fix: [shellCommand`qdfs storage set ${formatCode(code)} --dry-run`] })];
+  return [codeFinding(code, what)];
+}
+
+/** Suggests this code. `what` says why. */
+export function codeFinding(code: Code, what: string): DoctorFinding {
+  const fix = [`${codeCommand(code, "--dry-run")}   # shows what it saves, and what it survives`, codeCommand(code)];
+  return finding("code-fits", "note", what, { examples: [SNAPSHOT_CAVEAT], fix });
 }

@@ -1,10 +1,10 @@
 /** Describes the usable space and the fault tolerance of a cluster, for its first start and for `qdfs storage`. */
-import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
-import { formatCode } from "../cluster/capacity/storage.ts";
+import { codeCommand, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
 import type { Layout } from "./layout-figures.ts";
 
-export function formatLayout(layout: Layout | undefined): readonly string[] {
+/** `variables` precedes the suggested command, if that needs some to reach the store. */
+export function formatLayout(layout: Layout | undefined, variables = ""): readonly string[] {
   if (layout === undefined)
     return ["the usable space and the number of disks that may fail are unknown until all DataNodes are up"];
   const { dataNodes, fileSystems, rawBytes, usableBytes, failuresWithoutLoss, failuresWithoutOutage, moreSpace } = layout;
@@ -23,7 +23,8 @@ export function formatLayout(layout: Layout | undefined): readonly string[] {
   const drain = moreSpace.k + moreSpace.m === dataNodes ? ", and a disk can be drained only after another is added" : "";
   return [
     ...lines,
-    `to make ${space(moreSpace.usableBytes)} usable for large files, run: ${shellCommand`qdfs storage set ${formatCode(moreSpace)}`}`,
+    `to make ${space(moreSpace.usableBytes)} usable for large files, run: ${variables}${codeCommand(moreSpace)}`,
     `with that erasure code, large writes take more CPU time${drain}`,
+    SNAPSHOT_CAVEAT,
   ];
 }

@@ -3,6 +3,7 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
+import { SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
 import { formatComingSpace } from "../cluster/capacity/coming-space.ts";
 import {
   DOWN_NODE_LIMIT,
@@ -13,7 +14,7 @@ import {
 } from "../cluster/capacity/storage.ts";
 import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
 
-export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity afterwards";
+export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity";
 
 export function schemeRow(scheme: StorageScheme): object {
   const { k, dropCopiesAfterMs, directShards = false } = scheme;
@@ -75,9 +76,7 @@ export function formatStoragePlan(
     ...lines,
     `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
     ...formatDropTime(after),
-    ...(after.directShards
-      ? [DIRECT_SHARDS, "direct shards weaken snapshots: a snapshot can lose the files that are written while it is taken"]
-      : []),
+    ...(after.directShards ? [DIRECT_SHARDS, SNAPSHOT_CAVEAT] : []),
     ...(before.directShards && !after.directShards ? ["clients write copies again"] : []),
     DOWN_NODE_LIMIT,
   ];

@@ -86,3 +86,9 @@ test("stripes are named as the reason only if they lower the number", () => {
 test("nothing is promised while a DataNode is down", () => {
   expect(formatLayout(layout("abcd", { state: NodeState.DOWN }))).toEqual([expect.stringContaining("unknown")]);
 });
+
+test("a code is suggested with direct shards, and with what they mean for snapshots", () => {
+  const lines = formatLayout(layout("abcd"), "QDFS_SERVER_DIR=/a ").join("\n");
+  expect(lines).toMatch(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards\n.*\n.*disk snapshot can lose/);
+  expect(formatLayout(layout("abc")).join()).not.toContain("snapshot");
+});

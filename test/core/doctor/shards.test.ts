@@ -85,6 +85,10 @@ test("a DataNode without partitions is not called drained while it may hold shar
 test("a code is suggested if it fits, and there is much to save", () => {
   const large = { status: { bytes: 100 * 2 ** 30 } };
   expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")?.what).toMatch(/4\+2 .* 150(\.0)? GiB/);
+  expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")).toMatchObject({
+    examples: [expect.stringContaining("disk snapshot")],
+    fix: [expect.stringContaining("--direct-shards --dry-run"), "qdfs storage set 4+2 --direct-shards"],
+  });
   expect(found(observationsOf({ nodes: 3, ...large }), "code-fits")).toBeUndefined();
   expect(found(observationsOf({ nodes: 6 }), "code-fits")).toBeUndefined();
 });
@@ -100,4 +104,17 @@ test("a note names the upgrade of the store if direct shards would gain from it,
   expect(note({})).toMatchObject({ severity: "note", fix: [expect.stringMatching(/^qdfs upgrade-store .*0\.9\.0/)] });
   for (const other of [{ directShards: false }, { storeLevel: 6 }, { ofNodes: 5 }, { ofSuperNode: 0 }])
     expect(note(other), JSON.stringify(other)).toBeUndefined();
+});
+
+test("the console suggests a code with direct shards before anything is stored", () => {
+  const advice = (world: World) =>
+    statusOf(observationsOf(world)).findings.filter(({ what }) => what.startsWith("The erasure code"));
+  expect(advice({ nodes: 4 })).toMatchObject([
+    {
+      severity: "note",
+      details: [expect.stringContaining("disk snapshot")],
+      fixes: [{}, { command: "qdfs storage set 2+2 --direct-shards" }],
+    },
+  ]);
+  for (const world of [{ nodes: 3 }, { nodes: 5, dead: [5] }]) expect(advice(world)).toEqual([]);
 });

@@ -42,6 +42,18 @@ for (const { disks, code, flags = [], env = {}, printed } of [
     await store.expectReadable();
   });
 
+test.if(WITH_MACHINES)("the code that a first start on another port suggests is set by the printed command", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 4);
+  const log = (await store.boot("--port", "7300")).log();
+  expect(log).toContain("a disk snapshot can lose");
+  const [, directory, words] = /run: QDFS_SERVER_DIR=(\S+) qdfs (storage set [\w+ -]+)/.exec(log) ?? [];
+  store.machine.variables.QDFS_SERVER_DIR = directory;
+  expect(await store.machine.ok(["storage"])).toContain(`run: qdfs ${words}\n`);
+  await store.machine.ok(words.split(" "));
+  expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2", directShards: true }]);
+});
+
 test.if(WITH_MACHINES)("a store with five SuperNodes goes back to 0.8.0, with or without preparation", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 5);

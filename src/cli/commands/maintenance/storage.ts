@@ -2,8 +2,8 @@ import { Command, Option } from "clipanion";
 import { isSettled, stored } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
-import { shellCommand } from "../../../core/base/shell.ts";
 import { formatDuration } from "../../../core/base/units.ts";
+import { codeCommand, SNAPSHOT_CAVEAT } from "../../../core/cluster/capacity/code-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
 import { formatLayout } from "../../../core/views/layout.ts";
@@ -70,7 +70,7 @@ class StorageShowCommand extends ClientCommand {
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout),
       ...(fitting && (layout === undefined || sharesDisks)
-        ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
+        ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`, SNAPSHOT_CAVEAT]
         : []),
     ];
     const fields = {
@@ -98,16 +98,16 @@ class StorageSetCommand extends ClientCommand {
       --accept-risk. A change back to copies is refused if there is not enough space.
 
       With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
-      The DataNodes check the parity afterwards. A disk snapshot can lose the files that are written while it is taken.
+      This is the cheapest way to use a code, but ${SNAPSHOT_CAVEAT}.
 
       The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
       a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
       --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
     `,
     examples: [
-      ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
-      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
-      ["Write large files as shards from the start", "$0 storage set 4+2 --direct-shards"],
+      ["Show what a code would save and survive", "$0 storage set 4+2 --direct-shards --dry-run"],
+      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2 --direct-shards"],
+      ["Write copies first, which keeps disk snapshots safe", "$0 storage set 4+2 --no-direct-shards"],
       ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
     ],
   });
@@ -162,7 +162,7 @@ export const STORAGE_COMMANDS: CommandGroup = {
   `,
   examples: [
     ["Show how files are stored", "$0 storage"],
-    ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+    ["Show what a code would save and survive", "$0 storage set 4+2 --direct-shards --dry-run"],
   ],
   subcommands: [
     { name: "storage show", summary: "show how large files are stored", command: StorageShowCommand },

@@ -12,16 +12,18 @@ import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts
 import { isReplica } from "../../../core/cluster/map/map.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
-import { diagnose } from "../../../core/doctor/diagnose.ts";
+import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import { addition } from "../../../core/doctor/disk-advice.ts";
 import { type Exposure, exposures, shortOf, stoppedBy } from "../../../core/doctor/exposure.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, headline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { codeFinding } from "../../../core/doctor/shards.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
+import { layoutOf } from "../../../core/views/layout-figures.ts";
 import { formatLeader, formatMayFail } from "../../../core/views/supernodes.ts";
 import { NodeState } from "../../../core/wire/messages.ts";
 import { capital } from "../models/capital.ts";
@@ -34,7 +36,7 @@ export function statusOf(observations: Observations): Status {
   const { n, w, r, name, sinceMs } = map.policy;
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
   const isSingle = map.nodes.length === 1 && n === 1;
-  const findings = (isSingle ? singleNodeFindings : byCause)(diagnose(observations));
+  const findings = (isSingle ? singleNodeFindings : byCause)(withCodeAdvice(diagnose(observations), observations));
   const said = headline(map, live, status);
   const backup = shownBackup(observations);
   const died = new Map(
@@ -130,6 +132,16 @@ function shownSuperNodes({ status }: Observations): Status["superNodes"] {
   const up = supernodes.filter((member) => member.up).length;
   const severity = up < supernodes.length || isLeaderless(status) ? "warning" : "note";
   return { severity, leader: formatLeader(status), margin: `${up} of ${supernodes.length} up, ${formatMayFail(status)}` };
+}
+
+/** The doctor suggests a code only once much is stored. The console does so from the start, as `qdfs storage` does. */
+function withCodeAdvice(findings: readonly DoctorFinding[], { map, status }: Observations): readonly DoctorFinding[] {
+  // A change of the storage is no advice for a cluster that has a problem.
+  if (map.storage || !status || !isHealthy(findings) || findings.some(({ kind }) => kind === "code-fits")) return findings;
+  const { moreSpace, usableBytes = 0 } = layoutOf(map, status) ?? {};
+  if (!moreSpace) return findings;
+  const gain = `${formatSize(moreSpace.usableBytes)} usable for large files, instead of ${formatSize(usableBytes)}`;
+  return [...findings, codeFinding(moreSpace, `the erasure code ${formatCode(moreSpace)} would make ${gain}`)];
 }
 
 function shownStorage({ map, status }: Observations): Status["storage"] {
