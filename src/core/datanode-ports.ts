@@ -160,6 +160,8 @@ export interface NodeWrites {
   readonly purgedThroughMs?: number;
   readonly spaceSamples?: string;
   readonly unfinishedPuts?: string;
+  /** The commit adds only rows of chunks, which may become durable with the next commit that is flushed (P70). */
+  readonly skipsFlush?: boolean;
 }
 
 /** The SuperNode that this DataNode has promised to follow (P17). */
@@ -277,7 +279,8 @@ export interface NodeStore {
   /** Committed inline bytes of the version that this operation created. */
   content(path: Path, operationId: string): Uint8Array | undefined;
   /**
-   * Makes all writes durable (fsync) before it resolves. Only one commit at a time.
+   * Makes all writes, and those of all earlier commits, durable (fsync) before it resolves, unless `skipsFlush` is set. Only one
+   * commit at a time.
    * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the process must end, unless `isKnownDamage`)
    */
   commit(writes: NodeWrites): Promise<void>;

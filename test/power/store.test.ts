@@ -110,11 +110,14 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
       files.push(now);
       const rows = await Promise.all(Array.from({ length: below(3) }, () => chunkOf(bulk)));
       chunks.push(rows);
+      // These rows must become durable with the next commit (P70).
+      const early = step % 2 === 0 ? rows : [];
+      if (early.length > 0) await store.commit(writes({ chunks: early, skipsFlush: true }));
       await store.commit(
         writes({
           accepts: [...paths].map((path) => acceptOf(path, now.get(path) ?? 0, { content: contentOf(path, now.get(path) ?? 0) })),
           trims: trims.map(([path, accept]) => ({ path, ballot: ballotOf(accept), keep: [`op-${accept}`] })),
-          chunks: rows,
+          chunks: rows.slice(early.length),
           ceiling: counter + 1000,
           cursors: [{ diskId: "peer", sequence: step }],
         }),

@@ -1,7 +1,7 @@
 /**
  * The chunks of this node. Their bytes are in files. The index in the node's database has a row for each file that owns a chunk,
  * so copying a file only adds rows. A chunk counts as held once a row of it is committed, which is after its bytes and their
- * directory are on disk (I6). The bytes are deleted with the last row.
+ * directory are on disk (I6). The row itself may reach the disk only with its head (P70). The bytes are deleted with the last row.
  *
  * With an erasure code, a stripe can stand in for the bytes (../stripes). Such a chunk is held and served like any other.
  *
@@ -13,6 +13,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import { isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { ChunkFiles, ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
@@ -105,8 +106,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * Stores a chunk; it is on disk when this resolves. Chunks never change, so one that is held already is confirmed without
-   * writing it again.
+   * Stores a chunk; it is on disk when this resolves, except as P70 allows. Chunks never change, so one that is held already is
+   * confirmed without writing it again.
    */
   async putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string): Promise<Receipt> {
     const wanted = { chunk, owner };
@@ -159,9 +160,20 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     const sizeBytes = await this.#write(chunk, body, checksum);
     const row: ChunkRow = { chunk, owner, sizeBytes, checksum };
     const lacking = this.bad.othersLacking(row);
-    await replica.write({ chunks: [row, ...lacking.filter((other) => !this.isDoomed(other))], droppedStripes: [chunk] });
+    const chunks = [row, ...lacking.filter((other) => !this.isDoomed(other))];
+    await replica.write(() => ({ chunks, droppedStripes: [chunk], skipsFlush: this.#isFlushedWithHead(row, body) }));
     this.bad.replaced(chunk, [row, ...lacking]);
     return this.#receipt(row);
+  }
+
+  /**
+   * P70: whether the row of a new chunk may wait for the flush of the head that will name it. The only DataNode confirms the chunk
+   * and commits that head itself. A staged chunk has a writer on this machine, which loses power together with the row.
+   */
+  #isFlushedWithHead({ chunk, owner }: OwnedChunk, { staged }: ChunkBody): boolean {
+    if (staged === undefined || this.#parts.maps.map.nodes.length > 1) return false;
+    // A part is acknowledged without a confirmation of its chunks, and a repair without any head.
+    return !isUpload(owner) && !this.bad.has(chunk);
   }
 
   /** Undefined if this node has no intact copy. @throws QdfsError CHUNKS_MISSING if it may have one, but cannot read it now */

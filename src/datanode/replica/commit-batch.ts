@@ -119,7 +119,9 @@ export class CommitBatch {
     const { accepts, contents, erased, erasures, extra, ceiling } = this;
     const last = <Key extends keyof NodeWrites>(key: Key) => extra.findLast((writes) => writes[key] !== undefined)?.[key];
     const ceilings = [ceiling, ...extra.map((writes) => writes.ceiling)].filter((each) => each !== undefined);
+    const skipping = extra.filter(({ skipsFlush }) => skipsFlush).length;
     return {
+      skipsFlush: skipping > 0 && skipping === this.waiting.length && ceilings.length === 0,
       dropped: extra.flatMap((writes) => writes.dropped ?? []),
       erased,
       erasures,

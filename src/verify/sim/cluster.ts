@@ -471,7 +471,7 @@ export class SimCluster {
       control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>
         new MemorySessionDialer(network, endpoint, proc, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
-      bulk: new MemoryBulkClient(network, endpoint, proc),
+      bulk: new MemoryBulkClient(network, endpoint, proc, this.shape.stagesChunks),
     }).then(
       (client) => {
         if (proc.over) return;

@@ -31,6 +31,8 @@ export interface ClusterShape {
   readonly repairedBy: "scrub" | "comparing" | "both";
   /** The machine of each of the first DataNodes. Those of one machine share its clock. Default: each has its own. */
   readonly machines?: readonly string[];
+  /** Clients hand over their chunks as a gateway on the same machine does (P70). */
+  readonly stagesChunks?: boolean;
   /** See Recipe. */
   readonly checksTime?: boolean;
   readonly checksWindow?: boolean;

@@ -251,6 +251,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     ...(recipe.checksTime && { checksTime: true, machines: pick(MACHINE_LAYOUTS, stream(seed, "machines").unit()) }),
     ...(recipe.checksWindow && { checksWindow: true, machines: MACHINE_LAYOUTS[0] }),
     ...(collectsGarbage && { garbage: garbageOf(stream(seed, "garbage")) }),
+    stagesChunks: !recipe.mounts,
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,

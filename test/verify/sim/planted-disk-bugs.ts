@@ -36,6 +36,32 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
       "some rows of a chunk",
     ],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/node-store.ts", "test/power/puts.test.ts", [
+    [
+      "a commit that adds a chunk skips its flush even with a head (P70)",
+      "if (!writes.skipsFlush ||",
+      "if (writes.chunks.length === 0 ||",
+      "row",
+    ],
+    [
+      "a checkpoint copies a log that is not flushed (P70)",
+      "if (isSmall && this.flushMs < FLUSH_HERE_MS) this.#database.syncNow();",
+      "if (writes.skipsFlush) void isSmall;",
+      "checkpoint",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/chunks/chunk-store.ts", "test/datanode/shared-flush.test.ts", [
+    ["a part is acknowledged before the rows of its chunks are flushed (P70)", "!isUpload(owner) && ", ""],
+    [
+      "a repaired copy is acknowledged before its row is flushed (P70)",
+      "!isUpload(owner) && !this.bad.has(chunk)",
+      "!isUpload(owner)",
+    ],
+    ["a chunk from another machine is acknowledged before its row is flushed (P70)", "staged === undefined || ", ""],
+  ]),
+  ...disabledGuards("src/datanode/replica/commit-batch.ts", "test/datanode/shared-flush.test.ts", [
+    ["a ballot ceiling skips its flush together with a chunk (P3, P70)", " && ceilings.length === 0,", ","],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-index.ts", "test/adapters/storage/node-store.test.ts", [
     [
       "a stripe is deleted with the first of its chunk's rows",

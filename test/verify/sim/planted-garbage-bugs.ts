@@ -3,6 +3,20 @@ import { type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
 
 export const GARBAGE_BUGS: readonly PlantedBug[] = [
   {
+    name: "unflushed-rows-in-a-cluster",
+    wrong: "the row of a chunk waits for a head that another DataNode stores (P70, I6)",
+    edits: [{ file: "src/datanode/chunks/chunk-store.ts", find: " || this.#parts.maps.map.nodes.length > 1", replace: "" }],
+    recipe: "grow",
+    seed: 1,
+  },
+  {
+    name: "head-skips-its-flush",
+    wrong: "a head that is committed together with the row of a chunk is not flushed (P70, I1)",
+    edits: [{ file: "src/datanode/replica/commit-batch.ts", find: " && skipping === this.waiting.length", replace: "" }],
+    recipe: "crashes",
+    seed: 171,
+  },
+  {
     name: "erased-with-one-replica-behind",
     wrong: "a tombstone is erased although one replica is not ready (P14)",
     edits: [

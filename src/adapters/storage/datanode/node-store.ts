@@ -29,6 +29,7 @@ import type { Ballot } from "../../../core/wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
+import { SLOW_FLUSH_MS } from "../files/group-flush.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
 import { LOW_DISK } from "../sqlite/copy-guard.ts";
@@ -62,6 +63,11 @@ import { type VerifiedRow, VerifiedRows } from "./verified-rows.ts";
  */
 const CHECKPOINT_BYTES_MIN = 3 * MIB;
 const CHECKPOINT_BYTES_MAX = 7 * MIB;
+/**
+ * A checkpoint costs five flushes. So on a slow disk, a log of a few large commits grows until it has so many commits, or this
+ * length. Other logs stay short, because a commit that extends the file of the log takes an extra flush.
+ */
+const LONG_LOG = { commits: 10, bytesMax: 24 * MIB } as const;
 /** Recent accepts whose entries in the path index are kept in memory. A large store keeps more (path-index.ts). */
 const YOUNG_ROWS_MAX = 8_192;
 /** With up to this many accepts between two calls of `maintain`, the store counts as idle. */
@@ -128,6 +134,9 @@ export class SqliteNodeStore implements NodeStore {
   #checkpointing: Promise<void> | undefined;
   /** The length of the write-ahead log at which the next checkpoint is due. */
   #checkpointBytes = CHECKPOINT_BYTES_MAX;
+  /** The commits in the write-ahead log. */
+  #loggedCommits = 0;
+  #isDiskLow = false;
   /** The commit in progress. Reads must not show it yet. */
   #committing: NodeCommit | undefined;
   /** The sequence at the last call of `maintain`. */
@@ -359,7 +368,7 @@ export class SqliteNodeStore implements NodeStore {
     assert(commit !== undefined, "a commit is in progress");
     const saving = this.#marks.worthSaving;
     const logBytes = logBytesOf(writes, this.#database.pageBytes);
-    if (this.#database.isCheckpointDue(this.#checkpointBytes - logBytes)) this.#database.expectCheckpoint();
+    if (this.#database.isCheckpointDue(this.#dueBytes - logBytes)) this.#database.expectCheckpoint();
     try {
       this.#tables.hints.createFor(writes.hints);
       this.#index.transaction(() => {
@@ -388,12 +397,16 @@ export class SqliteNodeStore implements NodeStore {
     }
     // A rebuild of the index may have corrected the totals.
     if (this.#totals !== totals) this.#committing = this.#newCommit(writes);
+    this.#loggedCommits += 1;
     const commit = this.#damage.guard("tables", () => this.#database.withReserve(() => this.#write(writes)));
-    const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
-    const isSmall = writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0;
-    if (isSmall && this.flushMs < FLUSH_HERE_MS) this.#database.syncNow();
-    else await this.#database.sync();
-    this.#checkpointIfDue();
+    // A checkpoint needs a flushed log, and bounds it.
+    if (!writes.skipsFlush || this.#database.isCheckpointDue(this.#dueBytes)) {
+      const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
+      const isSmall = writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0;
+      if (isSmall && this.flushMs < FLUSH_HERE_MS) this.#database.syncNow();
+      else await this.#database.sync();
+      this.#checkpointIfDue();
+    }
     commit.before.clear();
     for (const sequence of commit.dropped) this.#marks.dropped(sequence);
     for (const { sequence, chosen, before } of commit.accepted) this.#marks.accepted(sequence, chosen, before);
@@ -410,9 +423,16 @@ export class SqliteNodeStore implements NodeStore {
     this.#hasCommitted = true;
   }
 
+  /** The length of the log at which a checkpoint is due now. */
+  get #dueBytes(): number {
+    const mayGrow = this.#checkpointBytes >= CHECKPOINT_BYTES_MIN && !this.#isDiskLow && this.flushMs >= SLOW_FLUSH_MS;
+    return mayGrow && this.#loggedCommits < LONG_LOG.commits ? LONG_LOG.bytesMax : this.#checkpointBytes;
+  }
+
   /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
   #checkpointIfDue(): void {
-    if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
+    if (!this.#database.isCheckpointDue(this.#dueBytes)) return;
+    this.#loggedCommits = 0;
     const scatter = xxHash32(`${this.#diskId} ${this.#totals.sequence}`);
     this.#checkpointBytes = CHECKPOINT_BYTES_MIN + (scatter % (CHECKPOINT_BYTES_MAX - CHECKPOINT_BYTES_MIN));
     try {
@@ -638,6 +658,7 @@ export class SqliteNodeStore implements NodeStore {
 
   shrink(freeBytes: number, isLow: boolean): boolean {
     this.#hasRoom = freeBytes >= FREE_BYTES_MIN;
+    this.#isDiskLow = isLow || !this.#hasRoom;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return true;
     if (isLow) this.#deleteTrimmed();
     const reusableBytes = this.reusableBytes();
@@ -679,7 +700,7 @@ export class SqliteNodeStore implements NodeStore {
       if (isIdle) this.#index.foldWhileIdle(this.#totals);
     });
     this.#saveMetaSums();
-    if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
+    if (!this.#database.isCheckpointDue(this.#dueBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();
   }

@@ -11,7 +11,7 @@
 import type { Cancel, Runtime } from "../../../core/ports.ts";
 
 /** A disk that flushes in less time gains nothing from rounds. */
-const SLOW_FLUSH_MS = 3;
+export const SLOW_FLUSH_MS = 3;
 /** A round waits for the next file as long as this many flushes take, which is about what that file would cost alone. */
 const PAUSE_FLUSHES = 5;
 const PAUSE_MS_MAX = 100;

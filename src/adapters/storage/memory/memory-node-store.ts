@@ -2,7 +2,7 @@
  * The node store in memory, for tests and the simulator. It behaves like SqliteNodeStore and can crash. A commit's transaction is
  * applied at once. Until its flush ends, `commitMs()` later, reads show the earlier registers, sequence, ceiling, map and chunks.
  * A crash undoes the transaction, or keeps it although no caller was told. It also loses the chosen marks that `maintain` has not
- * saved.
+ * saved, and the new rows of chunks whose commits have skipped their flush (P70).
  */
 
 import { assert, QdfsError } from "../../../core/base/errors.ts";
@@ -86,6 +86,8 @@ export class MemoryNodeStore implements NodeStore {
   ];
   /** The commit that is being flushed. */
   #flushing: { readonly writes: NodeWrites } | undefined;
+  /** The rows that were added since the last flush, by name. */
+  readonly #unflushedRows = new Map<string, OwnedChunk>();
 
   constructor(options: MemoryNodeStoreOptions = {}) {
     this.#options = options;
@@ -97,6 +99,7 @@ export class MemoryNodeStore implements NodeStore {
     if (!this.#hasRoomFor(writes)) return Promise.reject(new QdfsError("STORAGE_FULL", "the memory store is full"));
     const { timers, commitMs = () => 1 } = this.#options;
     return new Promise((resolve) => {
+      if (writes.skipsFlush) this.#noteUnflushed(writes.chunks);
       this.#write(writes);
       const flushing = { writes };
       this.#flushing = flushing;
@@ -116,6 +119,11 @@ export class MemoryNodeStore implements NodeStore {
     const rows = accepts.flatMap((accept) => [accept, ...(accept.earlier ?? [])]);
     const coming = contents.reduce((sum, { content }) => sum + content.length, bytesOf(rows));
     return coming === 0 || this.usage().bytes + coming <= this.bytesMax;
+  }
+
+  #noteUnflushed(rows: readonly OwnedChunk[]): void {
+    for (const row of rows)
+      if (!this.rowsOfChunk(row.chunk).some(({ owner }) => owner === row.owner)) this.#unflushedRows.set(rowName(row), row);
   }
 
   #write(writes: NodeWrites): void {
@@ -144,6 +152,7 @@ export class MemoryNodeStore implements NodeStore {
   #makeDurable(writes: NodeWrites): void {
     this.#flushing = undefined;
     for (const table of this.#tables) table.commit();
+    if (!writes.skipsFlush) this.#unflushedRows.clear();
     this.diskState = diskStateAfter(this.diskState, writes);
     this.#options.onDurable?.(writes);
   }
@@ -156,6 +165,13 @@ export class MemoryNodeStore implements NodeStore {
     }
     this.#flushing = undefined;
     this.rows.loseUnsavedMarks();
+    if (!keep) for (const row of this.#unflushedRows.values()) this.#replaceChunkRow(row, []);
+    this.#unflushedRows.clear();
+  }
+
+  /** Whether a power loss could still take this row away. */
+  isUnflushed(row: OwnedChunk): boolean {
+    return this.#unflushedRows.has(rowName(row));
   }
 
   /** Copies the whole content of the other store, between two of its commits. */

@@ -15,9 +15,11 @@ export class MemoryBulkClient implements BulkClient {
   readonly #network: MemoryNetwork;
   readonly #from: string;
   readonly #runtime: Runtime;
+  readonly #stages: boolean;
 
-  /** `from` is this process's endpoint in the network. */
-  constructor(network: MemoryNetwork, from: string, runtime: Runtime) {
+  /** `from` is this process's endpoint in the network. With `stages`, chunks count as those of a gateway on the same machine. */
+  constructor(network: MemoryNetwork, from: string, runtime: Runtime, stages = false) {
+    this.#stages = stages;
     this.#network = network;
     this.#from = from;
     this.#runtime = runtime;
@@ -31,7 +33,8 @@ export class MemoryBulkClient implements BulkClient {
       } catch (error) {
         return Promise.reject(error);
       }
-      return handler.putChunk(chunk, owner, once(copy), checksum);
+      const staged = this.#stages ? { staged: { name: chunk, sizeBytes: copy.length, checksum } } : undefined;
+      return handler.putChunk(chunk, owner, Object.assign(once(copy), staged), checksum);
     });
   }
 

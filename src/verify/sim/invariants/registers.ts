@@ -87,6 +87,8 @@ export class RegisterInvariants {
   durable(disk: Disk, writes: NodeWrites): void {
     const { accepts, map: adopts } = writes;
     this.#garbage.erased(disk, writes);
+    if (writes.skipsFlush && (accepts.length > 0 || adopts !== undefined || writes.ceiling !== undefined))
+      this.#violations.found("I1", `${disk.key} has skipped the flush of more than rows of chunks (P70)`);
     for (const accept of accepts) {
       this.#garbage.accepted(disk, accept);
       this.#accepted(disk, accept);
@@ -237,6 +239,7 @@ export class RegisterInvariants {
       // A disk that was wiped since may have held the chunk, so it counts as a holder. So does a disk whose copy was later found
       // damaged, or that an operator replaced with an earlier copy: anti-entropy brings the chunk to that copy.
       if (disk === undefined || disk.files.quarantined().includes(chunk)) return true;
+      if (disk.store.isUnflushed({ chunk, owner })) return false;
       const storedBy = this.#storedBy.get(`${node} ${rowName({ chunk, owner })}`) ?? disk;
       return storedBy !== disk || disk.store.rowsOfChunk(chunk).some((row) => row.owner === owner);
     });
