@@ -24,9 +24,13 @@ export const HEADERS_BYTES_MAX = 8 * KIB;
 // ------------------------------------------------------------------------------------------------------ content
 /** Content up to this size is sent with the accept and stored with the head. Larger content is cut into chunks. */
 export const INLINE_BYTES_MAX = 64 * KIB;
+/** The same for a store with one DataNode, from store level 6 on (inline-limit.ts). */
+export const LARGE_INLINE_BYTES_MAX = 255 * KIB;
 /** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger chunks are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;
 export const CHUNK_BYTES_MAX = 64 * MIB;
+/** The fewest data shards of an erasure code. With one, the shards would be copies. */
+export const DATA_SHARDS_MIN = 2;
 /** The most data shards of an erasure code. A read or a rebuild of one chunk needs so many DataNodes. */
 export const DATA_SHARDS_MAX = 16;
 /** The most parity shards of an erasure code. */

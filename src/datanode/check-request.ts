@@ -6,6 +6,7 @@ import { checksumOf } from "../core/base/checksum.ts";
 import { QdfsError } from "../core/base/errors.ts";
 import { nodeName, type Path } from "../core/base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isInternalName, isMarker, isUpload } from "../core/base/register-name.ts";
+import { inlineBytesAccepted } from "../core/cluster/capacity/inline-limit.ts";
 import { hasFeature, levelFor, type StoreFeature } from "../core/cluster/levels/features.ts";
 import { olderServerError } from "../core/cluster/levels/store-level.ts";
 import { GENERATION_MAX } from "../core/cluster/map/generation.ts";
@@ -36,7 +37,6 @@ import {
   type FollowRequest,
   Kind,
   type Mutate,
-  type Policy,
   type Put,
   type Recheck,
   type Reclaim,
@@ -122,11 +122,11 @@ export function checkShare(share: Share): void {
 }
 
 /** @throws QdfsError BAD_REQUEST */
-export function checkReinstate({ path, version, content }: ReinstateRequest, policy: Policy): void {
+export function checkReinstate({ path, version, content }: ReinstateRequest, map: ClusterMap): void {
   if (isInternalName(path) || version.version < 1 || !ID.test(version.operation.random) || version.claim)
     throw bad("only a version of a file, with its number and its ID, can be reinstated");
   if (version.tombstone && version.sizeBytes > 0) throw bad("a deletion has no content");
-  checkPut({ version: { ...version, tombstone: false }, content }, path, policy);
+  checkPut({ version: { ...version, tombstone: false }, content }, path, map);
 }
 
 /** @throws QdfsError BAD_REQUEST */
@@ -243,7 +243,7 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
 /** Checks the fields that belong to one kind of change, such as a put or a copy. */
 function checkKindOfChange(mutate: Mutate, map: ClusterMap): void {
   if (mutate.lease) checkLease(mutate.lease, mutate.path, map);
-  else if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
+  else if (mutate.put) checkPut(mutate.put, mutate.path, map);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);
     if (mutate.copy.facts) checkAttributes(mutate.copy.facts);
@@ -314,7 +314,7 @@ function checkSetAttributes({ modified, metadata, removed }: SetAttributes): voi
     throw bad(`at most ${METADATA_BYTES_MAX} bytes of user metadata are allowed`);
 }
 
-function checkPut({ version, content, upload }: Put, path: Path, policy: Policy): void {
+function checkPut({ version, content, upload }: Put, path: Path, map: ClusterMap): void {
   if (upload && (!isUpload(upload) || fileOf(upload) !== path)) throw bad("the upload of a put must belong to its file");
   checkAttributes(version);
   if (version.kind !== Kind.FILE && version.kind !== Kind.LINK) throw bad("a put must store a file or a link");
@@ -326,11 +326,9 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
     if (version.checksum !== "" && !CHECKSUM.test(version.checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     return;
   }
-  if (content.length > policy.inlineLimitBytes) {
-    throw bad(
-      `inline content has ${content.length} bytes, at most ${policy.inlineLimitBytes} are allowed: larger files are cut into chunks`,
-    );
-  }
+  const bytesMax = inlineBytesAccepted(map);
+  if (content.length > bytesMax)
+    throw bad(`inline content has ${content.length} bytes, at most ${bytesMax} are allowed: larger files are cut into chunks`);
   if (content.length !== version.sizeBytes) throw bad("the content does not match its size");
   if (checksumOf(content) !== version.checksum)
     throw new QdfsError("CORRUPT", "the content was damaged in transit: its checksum differs");

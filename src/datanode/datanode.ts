@@ -238,7 +238,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   async reinstate(request: ReinstateRequest, caller?: Caller): Promise<ReinstateReply> {
     this.#requireCoordinator(request.path, caller);
-    checkReinstate(request, this.#parts.maps.map.policy);
+    checkReinstate(request, this.#parts.maps.map);
     await this.#parts.coordinator.reinstate(request, this.repairs.reconciler);
     return {};
   }

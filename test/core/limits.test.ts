@@ -20,7 +20,7 @@ import {
   HEAD_BYTES_MAX,
   HEADERS_BYTES_MAX,
   HEARTBEAT_MS,
-  INLINE_BYTES_MAX,
+  LARGE_INLINE_BYTES_MAX,
   LEFT_PARTITION_MS,
   LIST_PAGE_MAX,
   MESSAGE_BYTES_MAX,
@@ -40,8 +40,12 @@ import { LISTING_ANSWER_MS, LISTING_WAIT_MS } from "../../src/supernode/catalogu
 import { ADAPTIVE_MOVES_PER_HOUR_MAX, ADAPTIVE_MOVES_RESERVED } from "../../src/supernode/rebalancing/quorum-controller.ts";
 
 test.each<[string, boolean]>([
-  ["an accept fits a message", HEAD_BYTES_MAX + INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
-  ["a batch closed at its bound fits a message", BATCH_BYTES_MAX + HEAD_BYTES_MAX + INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
+  ["an accept fits a message", HEAD_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
+  [
+    "an answer with content is not too large to send",
+    HEAD_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX - BATCH_BYTES_MAX,
+  ],
+  ["a batch closed at its bound fits a message", BATCH_BYTES_MAX + HEAD_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
   [
     "the longest list of extents fits, with all metadata and headers",
     CHUNKS_MAX * 8 +

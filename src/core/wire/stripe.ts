@@ -8,7 +8,7 @@
 
 import { sha256 } from "../base/checksum.ts";
 import type { ChunkId } from "../base/ids.ts";
-import { CHUNK_BYTES_MAX, DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../limits.ts";
+import { CHUNK_BYTES_MAX, DATA_SHARDS_MAX, DATA_SHARDS_MIN, PARITY_SHARDS_MAX } from "../limits.ts";
 import type { Stripe } from "./messages.ts";
 
 export type ShardName = string;
@@ -80,7 +80,7 @@ export function shardBytesOf({ k, sizeBytes }: Pick<Stripe, "k" | "sizeBytes">):
 
 /** Whether k+m is a code that this program can use. */
 export function isCode({ k, m }: Pick<Stripe, "k" | "m">): boolean {
-  return k >= 2 && k <= DATA_SHARDS_MAX && m >= 1 && m <= PARITY_SHARDS_MAX;
+  return k >= DATA_SHARDS_MIN && k <= DATA_SHARDS_MAX && m >= 1 && m <= PARITY_SHARDS_MAX;
 }
 
 /** Checks a stripe that comes from a disk or from another process. */

@@ -1,7 +1,7 @@
 /**
  * The chunks of this node. Their bytes are in files. The index in the node's database has a row for each file that owns a chunk,
  * so copying a file only adds rows. A chunk counts as held once a row of it is committed, which is after its bytes and their
- * directory are on disk (I6). The row itself may reach the disk only with its head (P70). The bytes are deleted with the last row.
+ * directory are on disk (I6). The row may reach the disk only with its head (P70). The bytes are deleted with the last row.
  *
  * With an erasure code, a stripe can stand in for the bytes (../stripes). Such a chunk is held and served like any other.
  *
@@ -167,8 +167,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * P70: whether the row of a new chunk may wait for the flush of the head that will name it. The only DataNode confirms the chunk
-   * and commits that head itself. A staged chunk has a writer on this machine, which loses power together with the row.
+   * P70: whether the row of a new chunk may wait for the flush of the head that will name it. The only DataNode confirms the
+   * chunk and commits that head itself. The writer of a staged chunk is on this machine, so it loses power with the row.
    */
   #isFlushedWithHead({ chunk, owner }: OwnedChunk, { staged }: ChunkBody): boolean {
     if (staged === undefined || this.#parts.maps.map.nodes.length > 1) return false;

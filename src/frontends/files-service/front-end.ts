@@ -50,7 +50,7 @@ export class FrontEnd implements FilesFrontEnd {
         return this.#uploads.hold(call.stream.signal, () => this.#putStream(call));
       case "Get":
       case "GetStream":
-        return this.#withRequest(call, "GetFileRequest", async (files, request) => this.#get(call, await files.open(request)));
+        return this.#withRequest(call, "GetFileRequest", (files, request) => this.#get(call, () => files.open(request)));
       case "Stat":
         return this.#withRequest(call, "StatFileRequest", async (files, request) =>
           send(call, "FileReply", await files.stat(request)),
@@ -103,10 +103,18 @@ export class FrontEnd implements FilesFrontEnd {
     );
   }
 
-  async #get(call: FilesCall, file: OpenedFile): Promise<undefined> {
-    if (call.method === "Get") requireUnarySize(file.sizeBytes, "GetStream");
-    if (file.sizeBytes <= INLINE_BYTES_MAX) await sendWhole(call, file);
-    else await this.#downloads.hold(call.stream.signal, () => (call.method === "Get" ? sendWhole : sendPieces)(call, file));
+  async #get(call: FilesCall, open: () => Promise<OpenedFile>): Promise<undefined> {
+    const openChecked = async (): Promise<OpenedFile> => {
+      const opened = await open();
+      if (call.method === "Get") requireUnarySize(opened.sizeBytes, "GetStream");
+      return opened;
+    };
+    let file: OpenedFile | undefined = await openChecked();
+    if (file.sizeBytes <= INLINE_BYTES_MAX) return void (await sendWhole(call, file));
+    // A call that waits for memory must not hold large inline content meanwhile, so it opens its file again.
+    if (this.#downloads.isFull) file = undefined;
+    const sendFile = call.method === "Get" ? sendWhole : sendPieces;
+    await this.#downloads.hold(call.stream.signal, async () => sendFile(call, file ?? (await openChecked())));
   }
 
   /** Does the work with the caller's rights, and records it in the audit log with the caller's address. */

@@ -20,6 +20,11 @@ export class MessageMemory {
     this.#timers = timers;
   }
 
+  /** Whether `hold` would have to wait. */
+  get isFull(): boolean {
+    return this.#slots.free === 0;
+  }
+
   /** Runs `work` with room for one message, which it may release early. @throws QdfsError OVERLOADED, or the signal's reason */
   async hold<T>(signal: AbortSignal, work: (release: () => void) => Promise<T>): Promise<T> {
     await takeSlot(this.#slots, this.#timers, signal, "this server has no free memory for another transfer");

@@ -83,7 +83,7 @@ export class KnownStore {
     await forAll([...Array(OBJECTS).keys()], async (number) => {
       const path = `/data/folder-${number % 7}/object-${String(number).padStart(NAME_LENGTH, "0")}`;
       // The sizes give chunks, rows with overflow pages, and small rows.
-      const body = bytesOf([70_000, 40_000][number % 23] ?? 200, number);
+      const body = bytesOf([270_000, 40_000][number % 23] ?? 200, number);
       const { headers } = await this.#send("PUT", path, body);
       if (number % 10 > 1) return this.versions.push({ path, query: "", body });
       const newer = number % 10 === 0 ? bytesOf(300, OBJECTS + number) : undefined;
@@ -189,7 +189,7 @@ export class KnownStore {
   }
 
   async expectWritable(): Promise<void> {
-    await this.#send("PUT", "/data/written-afterwards", bytesOf(70_000));
+    await this.#send("PUT", "/data/written-afterwards", bytesOf(270_000));
   }
 
   async workingRevokedKeys(): Promise<string[]> {

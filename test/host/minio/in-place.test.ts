@@ -258,7 +258,8 @@ function estimateOne(sizeBytes: number, directShards = true): SpaceEstimate {
     sets: [{ ...first.sets[0], nodes: ALL.filter((node) => node !== spared) }],
   }));
   const storage = { k: 2, m: 2, directShards, holders: ALL };
-  const estimate = new SpaceEstimate({ partitions, storage, policy: { n: 3, chunkSizeBytes: 4 * MIB } });
+  const nodes = ALL.map((number) => ({ number }));
+  const estimate = new SpaceEstimate({ nodes, partitions, storage, policy: { n: 3, chunkSizeBytes: 4 * MIB } });
   estimate.addVersions(sizeBytes);
   return estimate;
 }

@@ -15,8 +15,8 @@ const [LEAF_HEADER_BYTES, INTERIOR_HEADER_BYTES] = [8, 12];
 const PAGE_NUMBER_BYTES = 4;
 /** SQLite takes a deeper tree for damaged. */
 const DEPTH_MAX = 20;
-/** This covers 256 KiB in small pages, which is several times the largest inline content. */
-const OVERFLOW_PAGES_MAX = 64;
+/** Even in small pages, this covers the largest inline content and an ordinary head. */
+const OVERFLOW_PAGES_MAX = 80;
 
 /** Reads a big-endian number, or 0 outside the page. */
 function numberAt(page: Buffer, start: number, sizeBytes: number): number {

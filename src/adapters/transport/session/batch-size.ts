@@ -40,7 +40,10 @@ function sizeBytes(value: unknown): number {
   return bytes;
 }
 
-/** Expected maximum size of the answer to a request. The server reserves this before it starts. */
+/**
+ * Expected maximum size of the answer to a request. The server reserves this before it starts. Larger inline content counts once
+ * it has been read, which is at once unless the read waits for a disk.
+ */
 export function reservedBytes(request: Request): number {
   if (request.read?.want === Want.CONTENT || request.fetch) return INLINE_BYTES_MAX;
   if (request.blocks)

@@ -1,8 +1,24 @@
 /** Reads from a map which content is stored inline, with its head, instead of in chunks. Pure. */
 
+import { DATA_SHARDS_MIN, LARGE_INLINE_BYTES_MAX } from "../../limits.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
+import { hasFeature } from "../levels/features.ts";
+import { codedBytesMin } from "./storage.ts";
 
-/** The most content of a known size that a writer stores inline. */
+/**
+ * The most inline content that a DataNode accepts. Released clients refuse a map with a higher `inlineLimitBytes`, so the higher
+ * limit follows from the store level. Inline content is never erasure-coded, so it stays below the smallest chunk of any code.
+ */
+export function inlineBytesAccepted(map: ClusterMap): number {
+  const { policy } = map;
+  if (!hasFeature(map, "largeInline")) return policy.inlineLimitBytes;
+  return Math.max(policy.inlineLimitBytes, Math.min(LARGE_INLINE_BYTES_MAX, codedBytesMin(policy, DATA_SHARDS_MIN) - 1));
+}
+
+/**
+ * The most content of a known size that a writer stores inline. On a single disk, that saves the flushes of a chunk's file. With
+ * several DataNodes, the bytes would take a detour through the coordinator, and every replica would write them twice.
+ */
 export function inlineLimitOf(map: ClusterMap): number {
-  return map.policy.inlineLimitBytes;
+  return map.nodes.length === 1 ? inlineBytesAccepted(map) : map.policy.inlineLimitBytes;
 }

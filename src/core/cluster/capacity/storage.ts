@@ -6,7 +6,7 @@
 import type { NodeNumber } from "../../base/ids.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
 import { KIB, LOW_SPACE_BYTES } from "../../limits.ts";
-import type { ClusterMap, StorageStatus, Stripe } from "../../wire/messages.ts";
+import type { ClusterMap, Policy, StorageStatus, Stripe } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 
 export type Code = Pick<Stripe, "k" | "m">;
@@ -23,10 +23,15 @@ export const SHARD_BYTES_MIN = 128 * KIB;
 /** With a small chunk size, the minimum shard size is the chunk size divided by this, so that full chunks are always coded. */
 const SHARDS_PER_CHUNK_MAX = 32;
 
+/** The size of the smallest chunk that a code with `k` data shards covers. */
+export function codedBytesMin({ chunkSizeBytes }: Policy, k: number): number {
+  return k * Math.min(SHARD_BYTES_MIN, chunkSizeBytes / SHARDS_PER_CHUNK_MAX);
+}
+
 /** The code of chunks of this size. Undefined: they are stored as copies. */
 export function codeFor({ storage, policy }: ClusterMap, sizeBytes: number): Code | undefined {
   if (!storage) return undefined;
-  return sizeBytes >= storage.k * Math.min(SHARD_BYTES_MIN, policy.chunkSizeBytes / SHARDS_PER_CHUNK_MAX) ? storage : undefined;
+  return sizeBytes >= codedBytesMin(policy, storage.k) ? storage : undefined;
 }
 
 /** A writer waits for all its shards, so smaller ones than this would make a put slower than one of copies. */

@@ -64,7 +64,7 @@ const FEATURES = {
   leadingSlashes: { scale: "storeLevel", level: 5 },
   /** A direct stripe is checked by linear fingerprints before the acknowledgement, and stores them instead of SHA-256. */
   fingerprintedStripes: { scale: "storeLevel", level: 6 },
-  /** Content up to a higher limit than 64 KiB is stored in the head. */
+  /** Content of up to LARGE_INLINE_BYTES_MAX can be stored inline (inline-limit.ts). */
   largeInline: { scale: "storeLevel", level: 6 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
