@@ -75,6 +75,7 @@ const ASSEMBLIES = [
   "frontends/s3/respond.ts",
   "frontends/s3/request-socket.ts",
   "frontends/s3/connections.ts",
+  "frontends/s3-protocol/hash-worker.ts",
   "frontends/console/serve.ts",
   "frontends/console/http-server.ts",
   "supernode/serve.ts",

@@ -11,7 +11,7 @@ const STDERR = 2;
 /** Timers take a signed 32-bit number. A longer delay would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-const clock: Clock = {
+export const realClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   uptimeMs: () => uptime() * 1_000,
@@ -52,7 +52,7 @@ const random: Random = {
 /** `level` selects what is logged to stderr. */
 export function realRuntime(level: LogLevel = "warn", format?: LogFormat): Runtime {
   const write = (line: string) => void writeSync(STDERR, `${line}\n`);
-  return { clock, timers: realTimers, random, log: lineLog(level, clock.wallMs, write, format) };
+  return { clock: realClock, timers: realTimers, random, log: lineLog(level, realClock.wallMs, write, format) };
 }
 
 /** Ends the process with this error, for servers that cannot continue: a broken invariant, an unusable disk, another cluster. */

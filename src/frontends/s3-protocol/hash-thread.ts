@@ -1,6 +1,6 @@
 /**
  * Hashes bodies. MD5 and SHA-256 are slower than the rest of an upload. So large bodies are hashed in a thread of their own,
- * while the main thread receives and sends.
+ * while the main thread receives and sends. That thread computes the MD5 of concurrent bodies together (md5/queue.ts).
  */
 
 import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
@@ -8,12 +8,17 @@ import { assert } from "../../core/base/errors.ts";
 import { KIB } from "../../core/limits.ts";
 import { BodyHasher } from "./body-hasher.ts";
 import type { Message, Reply } from "./hash-worker.ts";
+import { RESERVED_BYTES } from "./md5/lanes.ts";
 
 /** Bodies larger than this are hashed in the worker thread. */
 const INLINE_HASH_BYTES_MAX = 256 * KIB;
 /** The block size of the memory shared with the worker. A block holds the largest piece that a socket delivers. */
 const HASH_BLOCK_BYTES = 512 * KIB;
 const HASH_BLOCKS = 16;
+/** The blocks that may wait for those of other bodies: one chunk of the default size, and a little more. */
+const WAITING_BLOCKS_MAX = 10;
+/** The size of that memory in WebAssembly's pages of 64 KiB. */
+const PAGES = Math.ceil((RESERVED_BYTES + HASH_BLOCKS * HASH_BLOCK_BYTES) / (64 * KIB));
 /** A block is sent when it has this many chunks. That bounds the signatures which wait for their digests. */
 const BLOCK_CHUNKS_MAX = 256;
 
@@ -69,9 +74,10 @@ const WORKER = import.meta.url.endsWith("/s3-protocol/hash-thread.ts")
 class HashThread {
   readonly #worker = new Worker(new URL(WORKER, import.meta.url), { smol: true });
   /** Memory that both threads see. Bodies wait while none is free. */
-  readonly #memory = new Uint8Array(new SharedArrayBuffer(HASH_BLOCKS * HASH_BLOCK_BYTES));
+  readonly #shared = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES, shared: true });
+  readonly #memory = new Uint8Array(this.#shared.buffer);
   /** Where the free blocks begin. */
-  readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => index * HASH_BLOCK_BYTES);
+  readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => RESERVED_BYTES + index * HASH_BLOCK_BYTES);
   readonly #free = new Semaphore(HASH_BLOCKS);
   readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
   readonly #chunkDigests = new Map<number, string[]>();
@@ -84,7 +90,7 @@ class HashThread {
 
   constructor() {
     this.#worker.unref();
-    this.#worker.postMessage(this.#memory.buffer satisfies Message);
+    this.#worker.postMessage({ memory: this.#shared, waitingBlocksMax: WAITING_BLOCKS_MAX } satisfies Message);
     this.#worker.onerror = ({ message }) => assert(false, `the thread that hashes does not fail: ${message}`);
     this.#worker.onmessage = ({ data: reply }: MessageEvent<Reply>) => {
       if ("start" in reply) {
@@ -103,6 +109,15 @@ class HashThread {
     };
   }
 
+  #waitForBlock(): Promise<unknown> {
+    // With more blocks than that, the worker does not wait anyway.
+    if (this.#sentBlocks <= WAITING_BLOCKS_MAX) {
+      for (const flush of this.#unsent) flush();
+      this.#worker.postMessage("drain" satisfies Message);
+    }
+    return this.#free.wait();
+  }
+
   begin(algorithms: readonly string[]): ChunkHash {
     this.#bodies += 1;
     const body = this.#bodies;
@@ -116,6 +131,7 @@ class HashThread {
     const post = (start: number, sizeBytes: number) =>
       this.#worker.postMessage({
         body,
+        openBodies: this.#open,
         algorithms: names,
         start,
         sizeBytes,
@@ -141,7 +157,7 @@ class HashThread {
       update: async (piece) => {
         for (let at = 0; at < piece.length; ) {
           if (block === undefined) {
-            if (!this.#free.take()) await this.#free.wait();
+            if (!this.#free.take()) await this.#waitForBlock();
             block = this.#blocks.pop();
             assert(block !== undefined, "each slot has a block");
             this.#unsent.add(flush);

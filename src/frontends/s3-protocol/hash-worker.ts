@@ -1,9 +1,22 @@
 /** The thread of hash-thread.ts. src/tools/build.ts names this file, or the executable would lack it. */
+import { realClock, realTimers } from "../../adapters/runtime/runtime.ts";
 import { BodyHasher } from "./body-hasher.ts";
+import { Md5, Md5Lanes } from "./md5/lanes.ts";
+import { Md5Queue } from "./md5/queue.ts";
+
+/** The first message. */
+interface Setup {
+  /** The memory of the blocks. */
+  readonly memory: WebAssembly.Memory;
+  /** So many blocks may wait for those of other bodies. */
+  readonly waitingBlocksMax: number;
+}
 
 /** Messages about one body arrive in order. They have only numbers and strings, which are much cheaper to pass than buffers. */
 interface Block {
   readonly body: number;
+  /** The number of bodies that are being hashed, including this one. */
+  readonly openBodies: number;
   /** The names of the hash algorithms, separated by commas. */
   readonly algorithms: string;
   /** The offset of the next bytes in the shared memory. A `sizeBytes` of 0 marks the end of the body. */
@@ -13,8 +26,8 @@ interface Block {
   readonly chunkSizes: string;
 }
 
-/** The first message is the shared memory, and all later ones are blocks. */
-export type Message = SharedArrayBuffer | Block;
+/** "drain" says that a body waits for a free block. */
+export type Message = Setup | Block | "drain";
 
 /** The start of a block that can be used again, with the comma-separated digests of its chunks; or the result. */
 export type Reply =
@@ -23,25 +36,54 @@ export type Reply =
 
 declare const self: Worker;
 
-const bodies = new Map<number, BodyHasher>();
-let memory = new Uint8Array(new SharedArrayBuffer(0));
+interface Body {
+  readonly md5: Md5 | undefined;
+  /** Computes all other hashes. */
+  readonly hasher: BodyHasher;
+}
 
-self.onmessage = ({ data: message }: MessageEvent<Message>) => {
-  if (message instanceof SharedArrayBuffer) memory = new Uint8Array(message);
-  else self.postMessage(hashed(message));
-};
+class BlockHasher {
+  readonly #bodies = new Map<number, Body>();
+  readonly #bytes: Uint8Array;
+  readonly #lanes: Md5Lanes;
+  readonly queue: Md5Queue;
 
-function hashed({ body, algorithms, start, sizeBytes, chunkSizes }: Block): Reply {
-  const hasher = bodies.get(body) ?? new BodyHasher(itemsOf(algorithms));
-  if (sizeBytes === 0) {
-    bodies.delete(body);
-    return { body, digests: hasher.digests() };
+  constructor({ memory, waitingBlocksMax }: Setup) {
+    this.#bytes = new Uint8Array(memory.buffer);
+    this.#lanes = new Md5Lanes(memory);
+    this.queue = new Md5Queue(this.#lanes, { clock: realClock, timers: realTimers }, waitingBlocksMax);
   }
-  bodies.set(body, hasher);
-  for (const size of itemsOf(chunkSizes)) hasher.announceChunk(Number(size));
-  return { body, start, chunkDigests: hasher.update(memory.subarray(start, start + sizeBytes)).join() };
+
+  hash({ body, openBodies, algorithms, start, sizeBytes, chunkSizes }: Block, reply: (reply: Reply) => void): void {
+    const names = itemsOf(algorithms);
+    const { md5, hasher } = this.#bodies.get(body) ?? newBody(names);
+    if (sizeBytes === 0) this.#bodies.delete(body);
+    else this.#bodies.set(body, { md5, hasher });
+    for (const size of itemsOf(chunkSizes)) hasher.announceChunk(Number(size));
+    const chunkDigests = hasher.update(this.#bytes.subarray(start, start + sizeBytes)).join();
+    const digests = (): readonly Uint8Array[] => {
+      const others: readonly Uint8Array[] = hasher.digests();
+      return md5 === undefined ? others : others.toSpliced(names.indexOf("md5"), 0, this.#lanes.digest(md5));
+    };
+    const answer = (): void => reply(sizeBytes === 0 ? { body, digests: digests() } : { body, start, chunkDigests });
+    if (md5 === undefined) answer();
+    else this.queue.add({ message: md5, start, end: start + sizeBytes }, openBodies, answer);
+  }
+}
+
+function newBody(algorithms: readonly string[]): Body {
+  const hasher = new BodyHasher(algorithms.filter((name) => name !== "md5"));
+  return { md5: algorithms.includes("md5") ? new Md5() : undefined, hasher };
 }
 
 function itemsOf(list: string): readonly string[] {
   return list === "" ? [] : list.split(",");
 }
+
+let blocks: BlockHasher | undefined;
+
+self.onmessage = ({ data: message }: MessageEvent<Message>) => {
+  if (message === "drain") blocks?.queue.drain();
+  else if ("memory" in message) blocks = new BlockHasher(message);
+  else blocks?.hash(message, (reply) => self.postMessage(reply));
+};
