@@ -448,9 +448,10 @@ async function receive(
     if (file.sizeBytes + piece.length > sizeBytesMax) {
       throw new QdfsError("BAD_REQUEST", `a chunk has at most ${sizeBytesMax} bytes`);
     }
-    await hash.update(piece);
     if (sealing === undefined) await file.append(piece);
     else await appendSealed(file, sealing, piece);
+    // The piece may be a client's memory (received-memory.ts). Hashing it last notices a change during the write.
+    await hash.update(piece);
   }
   const found = hash.digest();
   if (found !== checksum)
