@@ -10,6 +10,7 @@ import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
 import { codeOf, messageOf } from "../../src/core/base/errors.ts";
+import { MIB } from "../../src/core/limits.ts";
 import { LeaveStep } from "../../src/core/wire/messages.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
@@ -214,6 +215,32 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
     });
   },
 );
+
+/** Resolves with what was wrong after four outages during puts of which two in five are written as shards. */
+async function loseUnderDirectPuts(disks: PowerDisks): Promise<readonly string[]> {
+  await using cluster = await startOn(disks, NODES);
+  await cluster.ok(["upgrade-store"]);
+  await cluster.ok(["storage", "set", "2+1", "--direct-shards", "--accept-risk", "--until-done"]);
+  return await withClient(cluster.nodes, async (client) => {
+    const medium = { sizesBytes: [MIB, MIB + 1], share: 0.4 };
+    const wrong = await loseUnderLoad(disks, cluster, client, { outages: 4, medium });
+    if (wrong.length > 0) return wrong;
+    // Copies stay for an hour, so only writers can have stored a chunk without them.
+    await until(async () => ((await client.status()).storage?.codedBytes ?? 0) > 0, "chunks were written as shards");
+    return await badCopies(client, runtime, 4 * RECOVERY_MS);
+  });
+}
+
+test.skipIf(!canLosePower || !LONG)("power loss during puts with direct shards loses no acknowledged put", async () => {
+  await using disks = new PowerDisks();
+  expect(await loseUnderDirectPuts(disks)).toEqual([]);
+});
+
+test.skipIf(!canLosePower || !LONG)("the test of direct shards fails when flushes of the shards do nothing", async () => {
+  await using disks = new PowerDisks();
+  disks.flushes(/chunks\/.*-0-/, "lies");
+  expect((await loseUnderDirectPuts(disks)).join("\n")).toContain("CORRUPT");
+});
 
 test.skipIf(!canLosePower || !LONG)("the test of power loss fails when flushes of the DataNodes do nothing", async () => {
   await using disks = new PowerDisks();
