@@ -1,6 +1,5 @@
 /** How much memory each operation reserves (../request-memory.ts). Short operations with small answers reserve none. */
-
-import { DOWNLOAD_PIECE_BYTES, KIB, LARGE_INLINE_BYTES_MAX } from "../../../core/limits.ts";
+import { DOWNLOAD_PIECE_BYTES, KIB } from "../../../core/limits.ts";
 import type { Payload } from "../../s3-protocol/payload.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import type { Reservation } from "../request-memory.ts";
@@ -8,7 +7,7 @@ import type { Reservation } from "../request-memory.ts";
 /** The objects of a connection and its request. */
 const REQUEST_BYTES = 16 * KIB;
 const DOWNLOAD_BYTES = REQUEST_BYTES + DOWNLOAD_PIECE_BYTES;
-/** An upload holds the start of its body, and what its socket has delivered. */
+/** An upload holds the start of its body, and what its socket has delivered. The largest inline body takes no more. */
 const UPLOAD_BYTES = 256 * KIB;
 /** An entry of a listing, as objects and as XML. */
 const LISTED_BYTES = 2 * KIB;
@@ -23,7 +22,7 @@ export function memoryNeedOf(operation: string, { headers, query }: S3Request): 
       return DOWNLOAD_BYTES;
     case "PutObject":
     case "UploadPart":
-      return uploadNeedOf(countIn(headers.get("x-amz-decoded-content-length") ?? headers.get("content-length"), UPLOAD_BYTES));
+      return Math.min(UPLOAD_BYTES, REQUEST_BYTES + BODY_COPIES * countIn(headers.get("content-length"), UPLOAD_BYTES));
     case "UploadPartCopy":
       return UPLOAD_BYTES;
     case "ListObjects":
@@ -36,12 +35,6 @@ export function memoryNeedOf(operation: string, { headers, query }: S3Request): 
     default:
       return 0;
   }
-}
-
-/** A body that may be stored inline is held twice: as it is, and in its message to the DataNode. */
-function uploadNeedOf(bodyBytes: number): number {
-  const inlineBytes = bodyBytes <= LARGE_INLINE_BYTES_MAX ? 2 * bodyBytes : 0;
-  return Math.max(inlineBytes, Math.min(UPLOAD_BYTES, REQUEST_BYTES + BODY_COPIES * bodyBytes));
 }
 
 /** The number in a header or parameter, up to `max`. A malformed one is refused later, by the operation. */
