@@ -4,7 +4,7 @@
  */
 import type { ConvertFns } from "bun:ffi";
 
-/** `read`, `recvmsg`, `preadv2` and `syscall` return 64 bits, but never more than fits into 32. */
+/** `read`, `recvmsg`, `preadv2`, `splice` and `syscall` return 64 bits, but never more than fits into 32. */
 const SIGNATURES = {
   // Files
   close: { args: ["i32"], returns: "i32" },
@@ -14,13 +14,16 @@ const SIGNATURES = {
   inotify_init1: { args: ["i32"], returns: "i32" },
   inotify_rm_watch: { args: ["i32", "i32"], returns: "i32" },
   mount: { args: ["ptr", "ptr", "ptr", "u64", "ptr"], returns: "i32" },
+  pipe2: { args: ["ptr", "i32"], returns: "i32" },
   poll: { args: ["ptr", "u64", "i32"], returns: "i32" },
   posix_fadvise: { args: ["i32", "i64", "i64", "i32"], returns: "i32" },
   preadv2: { args: ["i32", "ptr", "i32", "i64", "i32"], returns: "i32" },
   read: { args: ["i32", "ptr", "u64"], returns: "i32" },
+  splice: { args: ["i32", "ptr", "i32", "ptr", "u64", "u32"], returns: "i32" },
   umount2: { args: ["ptr", "i32"], returns: "i32" },
   // Memory
   getpagesize: { args: [], returns: "i32" },
+  madvise: { args: ["i64", "u64", "i32"], returns: "i32" },
   memfd_create: { args: ["ptr", "u32"], returns: "i32" },
   mincore: { args: ["i64", "u64", "ptr"], returns: "i32" },
   mmap: { args: ["i64", "u64", "i32", "i32", "i32", "i64"], returns: "i64" },

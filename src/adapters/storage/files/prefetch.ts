@@ -5,6 +5,7 @@
 import { MIB } from "../../../core/limits.ts";
 import type { CachedReader } from "./cached-read.ts";
 import { readFileRange } from "./direct-read.ts";
+import { loadInHugePages } from "./huge-pages.ts";
 
 const PROBE = new Uint8Array(1);
 /** All reads share this buffer, because nobody looks at its bytes. */
@@ -14,6 +15,7 @@ let scratch: Uint8Array | undefined;
 export async function prefetch(cached: CachedReader, path: string, start: number, length: number): Promise<boolean> {
   const end = start + length;
   if (length === 0 || cached.read(path, end - 1, PROBE) || !cached.isSupported) return false;
+  if (start === 0 && (await loadInHugePages(path, length))) return true;
   scratch ??= new Uint8Array(4 * MIB);
   for (let at = start; at < end; at += scratch.length) await readFileRange(path, at, scratch.subarray(0, end - at));
   return true;
