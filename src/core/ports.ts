@@ -356,8 +356,34 @@ export interface Receipt {
   readonly configuration?: number | undefined;
 }
 
-/** Fills `target` with unverified bytes, without waiting. Returns false if they are no longer in the page cache. */
-export type ReadCached = (target: Uint8Array) => boolean;
+/** The file of a chunk or shard, which is in this machine's page cache. */
+export interface CachedFile {
+  readonly path: string;
+  /** Fills `target` with unverified bytes, without waiting. Returns false if they are no longer in the page cache. */
+  read(target: Uint8Array): boolean;
+}
+
+/** A chunk in the page cache, with the size and the checksum that its head gives. */
+export interface CachedChunk {
+  /** One copy, or the data shards in order. */
+  readonly files: readonly CachedFile[];
+  readonly sizeBytes: number;
+  readonly checksum: string;
+}
+
+/** Verified bytes that the kernel holds in its page cache. Each can be taken once, in order. */
+export interface PinnedBytes {
+  readonly leftBytes: number;
+  /** Passes as many bytes as possible to the socket with this descriptor, without waiting or copying. Returns how many. */
+  sendTo(socket: number): number;
+  /** Takes as many bytes as fit into `target`, and returns that part of it. */
+  copyTo(target: Uint8Array): Uint8Array;
+  /** Drops the bytes that are left. */
+  release(): void;
+}
+
+/** Verifies a chunk, and pins its bytes start … end (inclusive). Undefined: it is damaged, or has to be copied instead. */
+export type PinChunk<Pinned = PinnedBytes> = (chunk: CachedChunk, start: number, end: number) => Pinned | undefined;
 
 export interface ChunkRequest {
   /** The caller has another way to get the bytes, so a slow server gets no more time than a dead one. */
@@ -376,7 +402,7 @@ export interface ChunkRequest {
    */
   readonly readStripe?: (stripe: Stripe) => Promise<Uint8Array>;
   /** If the bytes are in this machine's page cache, they are not read yet. This is called instead, and the result is empty. */
-  readonly onCached?: ((read: ReadCached) => void) | undefined;
+  readonly onCached?: ((file: CachedFile) => void) | undefined;
   /** See Span.context. */
   readonly trace?: string | undefined;
 }
@@ -479,6 +505,7 @@ export interface LocalChunkFiles {
   read(chunk: ChunkId, target: Uint8Array, start?: number, isUncached?: boolean, signal?: AbortSignal): Promise<boolean>;
   /** Like `read`, but it never waits. It also returns false if some of the bytes are not in the page cache. */
   readCached(chunk: ChunkId, target: Uint8Array, start: number): boolean;
+  pathOf(chunk: ChunkId): string;
 }
 
 /** Fills `target` from a file without any access to its disk. Returns false if that is not possible. */

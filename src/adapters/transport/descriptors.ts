@@ -58,6 +58,12 @@ let libc: LibcCalls<(typeof SOCKET_CALLS)[number]> | undefined;
 
 let hasOptions = process.platform === "linux";
 
+/** The descriptor of a socket of `node:net` or `node:http`. Undefined once it is closed, or if the runtime does not tell. */
+export function descriptorOf(socket: object): number | undefined {
+  const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
+  return typeof descriptor === "number" && descriptor >= 0 ? descriptor : undefined;
+}
+
 /** Reads or sets a socket option. Returns false if that fails, or if the C library cannot be called. */
 function socketOption(
   call: "get" | "set",
@@ -65,8 +71,8 @@ function socketOption(
   [level, option]: readonly [number, number],
   value: Uint32Array,
 ): boolean {
-  const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
-  if (!hasOptions || typeof descriptor !== "number") return false;
+  const descriptor = descriptorOf(socket);
+  if (!hasOptions || descriptor === undefined) return false;
   try {
     libc ??= loadLibc(SOCKET_CALLS);
     if (call === "set") return libc.setsockopt(descriptor, level, option, value, value.byteLength) === 0;

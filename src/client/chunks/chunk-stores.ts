@@ -3,12 +3,13 @@ import { checksumOf, sha256 } from "../../core/base/checksum.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
-import { readStripe } from "../../core/erasure/read-stripe.ts";
+import { type OnCached, readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS, HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
-import type { BulkClient, Cancel, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
+import type { BulkClient, CachedFile, Cancel, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../core/wire/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
@@ -33,6 +34,8 @@ const UNMEASURED_MS = 1;
 const LOCAL_ADVANTAGE = 2;
 /** If a DataNode on this machine has not been read from for this long, one read measures it anew. */
 const LOCAL_STALE_MS = 2_000;
+/** The replica that has loaded a chunk into this machine's page cache is remembered for this many chunks. */
+const CACHED_CHUNKS_MAX = 16_384;
 
 interface Measured {
   inFlight: number;
@@ -59,6 +62,7 @@ export class ChunkStores {
   readonly #isLocal: ((http: string) => boolean) | undefined;
   #copies = new Set<Promise<unknown>>();
   #measured = new Map<NodeNumber, Measured>();
+  #cachedAt = new BoundedCache<ChunkId, NodeNumber>(CACHED_CHUNKS_MAX);
   /** The `traceparent` of the operation that moves the chunks; undefined: it is not traced. */
   #trace: string | undefined;
 
@@ -75,6 +79,7 @@ export class ChunkStores {
     const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.#isLocal);
     stores.#copies = this.#copies;
     stores.#measured = this.#measured;
+    stores.#cachedAt = this.#cachedAt;
     stores.#trace = trace;
     return stores;
   }
@@ -175,13 +180,13 @@ export class ChunkStores {
     wanted: NamedChunk,
     signal: AbortSignal,
     allocate?: ChunkRequest["allocate"],
-    onCached?: ChunkRequest["onCached"],
+    onCached?: OnCached,
   ): Promise<Uint8Array> {
     const { chunk } = wanted;
     let verified: Uint8Array | undefined;
     const fromShards = async (stripe: Stripe): Promise<Uint8Array> => {
       try {
-        verified = await this.#readShards(node, wanted, stripe, signal, allocate);
+        verified = await this.#readShards(node, wanted, stripe, signal, allocate, onCached);
         return verified;
       } catch (error) {
         if (!isOperatingFailure(error) || signal.aborted) throw error;
@@ -189,8 +194,12 @@ export class ChunkStores {
         return await this.#fetch("fetch chunk", node, chunk, { signal, allocate });
       }
     };
+    const noteCopy = (file: CachedFile): void => {
+      this.#cachedAt.set(chunk, node);
+      onCached?.([file]);
+    };
     const bytes = await this.#timed(node, signal, () =>
-      this.#fetch("fetch chunk", node, chunk, { signal, allocate, onCached, readStripe: fromShards }),
+      this.#fetch("fetch chunk", node, chunk, { signal, allocate, onCached: onCached && noteCopy, readStripe: fromShards }),
     );
     const isDeferred = onCached !== undefined && bytes.length === 0; // the caller reads and verifies the cached chunk later
     if (bytes !== verified && !isDeferred) requireIntact(wanted, bytes);
@@ -236,6 +245,7 @@ export class ChunkStores {
     stripe: Stripe,
     signal: AbortSignal,
     allocate: ChunkRequest["allocate"],
+    onCached: OnCached | undefined,
   ): Promise<Uint8Array> {
     if (!isValidStripe(stripe) || stripe.sizeBytes !== sizeBytes || stripe.checksum !== checksum)
       throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
@@ -246,8 +256,9 @@ export class ChunkStores {
       hedgeMs,
       allocate,
       signal,
-      fetch: (place, allocate, signal) =>
-        this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, allocate),
+      onCached,
+      fetch: (place, allocate, signal, onCached) =>
+        this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, { allocate, onCached }),
       isDoubtful: (place) => this.isDoubtful(holderOf(place)),
       onBad: (place) => {
         this.report(holderOf(place), shardName(chunk, stripe, place));
@@ -261,7 +272,7 @@ export class ChunkStores {
     shard: string,
     hedgeMs: number,
     signal: AbortSignal,
-    allocate: ChunkRequest["allocate"],
+    into: Pick<ChunkRequest, "allocate" | "onCached">,
   ): Promise<Uint8Array> {
     const { clock } = this.#runtime;
     if (!this.#holder.map.nodes.some(({ number }) => number === node)) {
@@ -270,7 +281,7 @@ export class ChunkStores {
     }
     const startedMs = clock.monotonicMs();
     try {
-      return await this.#counted(node, signal, () => this.#fetch("fetch shard", node, shard, { signal, allocate }));
+      return await this.#counted(node, signal, () => this.#fetch("fetch shard", node, shard, { signal, ...into }));
     } catch (error) {
       // Mark a slow shard holder as failed. Otherwise every chunk would wait for a hung node.
       if (clock.monotonicMs() - startedMs >= hedgeMs) this.#of(node).failedAtMs = clock.monotonicMs();
@@ -311,14 +322,19 @@ export class ChunkStores {
     this.#bulk.reportChunk(this.#peers.http(node), chunk).catch(() => {});
   }
 
-  /** Sorts `replicas` by latency and requests in flight, best first. Nodes that failed or lagged recently come last. */
-  readOrder(replicas: readonly NodeNumber[], random: Random): readonly NodeNumber[] {
+  /**
+   * Sorts `replicas` by latency and requests in flight, best first. Nodes that failed or lagged recently come last. Of several
+   * replicas on this machine, the one that has cached `chunk` comes first, or the page cache would hold each of its copies.
+   */
+  readOrder(replicas: readonly NodeNumber[], random: Random, chunk?: ChunkId): readonly NodeNumber[] {
     const nowMs = this.#runtime.clock.monotonicMs();
     const local = replicas.filter((node) => this.#isOnThisMachine(node));
+    const cachedAt = chunk !== undefined && local.length > 1 ? this.#cachedAt.get(chunk) : undefined;
     const scored = replicas.map((node) => {
       const { inFlight, readMs, lagsUntilMs } = this.#of(node);
       const bad = this.#hasFailed(node) || nowMs < lagsUntilMs;
       if (local.length === 1 && node === local[0]) return { node, bad: bad || this.lags(node), score: this.#localScore(node) };
+      if (node === cachedAt) return { node, bad: bad || this.lags(node), score: 0 };
       // The random factor spreads chunks over equally good stores, and makes sure that each is asked now and then.
       const score = (readMs || UNMEASURED_MS) * (1 + inFlight + this.#holder.inFlightHint(node)) * (0.75 + random.unit() / 2);
       return { node, bad, score };

@@ -12,7 +12,7 @@
 import { assert } from "../../core/base/errors.ts";
 import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
-import type { Clock } from "../../core/ports.ts";
+import type { Clock, PinnedBytes, Timers } from "../../core/ports.ts";
 import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { PlacedChunk } from "../../core/wire/extents.ts";
 import { type DownloadKind, type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
@@ -27,12 +27,17 @@ const FIRST_WINDOW_BYTES = 256 * KIB;
 /** A chunk that is larger than any window is never lent. The reader gets copies of this size. */
 const LARGE_PIECE_BYTES = MIB;
 
-/** Reads and verifies a span that is not worth reading ahead. It holds no resources, so it need not be called. */
-export type DeferredSpan = () => Promise<Uint8Array>;
+/** A span that is not worth reading ahead. It holds no resources, so it need not be used. Both methods verify the bytes. */
+export interface DeferredSpan<Pinned> {
+  /** Undefined: the span has to be read. */
+  pin(): Pinned | undefined;
+  read(): Promise<Uint8Array>;
+}
 
-export interface DownloadWindowParts {
+export interface DownloadWindowParts<Pinned> {
   readonly memory: DownloadMemory;
   readonly clock: Clock;
+  readonly timers: Timers;
   /** The wanted bytes of the content are start … end, inclusive. */
   readonly start: number;
   readonly end: number;
@@ -43,25 +48,28 @@ export interface DownloadWindowParts {
   /** Whether a chunk that is larger than any window may be fetched whole. */
   readonly mayExceedWindow: boolean;
   /** Fetches and verifies bytes start … end of a chunk. */
-  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan>;
+  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan<Pinned>>;
 }
 
-interface Span {
+interface Span<Pinned = unknown> {
+  readonly sizeBytes: number;
   readonly fetched: Promise<void>;
   /** Set from the end of the fetch until the span is released. */
   bytes?: Uint8Array | undefined;
   /** Set instead of `bytes`, until the reader reaches the span. */
-  deferred?: DeferredSpan;
+  deferred?: DeferredSpan<Pinned> | undefined;
+  /** Set instead of `bytes`, while the reader takes the span from the page cache. */
+  pinned?: Pinned | undefined;
   /** What the span has taken of the shared memory. */
   takenBytes: number;
 }
 
-export class DownloadWindow {
-  readonly #parts: DownloadWindowParts;
+export class DownloadWindow<Pinned extends PinnedBytes> {
+  readonly #parts: DownloadWindowParts<Pinned>;
   /** The chunks between #sentTo and #plannedTo. */
   #chunks: PlacedChunk[] = [];
   /** The spans that can be dropped, in order. */
-  readonly #spans: Span[] = [];
+  readonly #spans: Span<Pinned>[] = [];
   #abort = new AbortController();
   #windowBytes: number;
   readonly #isSmall: boolean;
@@ -72,7 +80,7 @@ export class DownloadWindow {
   #sentTo: number;
   #plannedTo: number;
 
-  constructor(parts: DownloadWindowParts) {
+  constructor(parts: DownloadWindowParts<Pinned>) {
     this.#parts = parts;
     this.#fastFrom = parts.start;
     this.#sentTo = parts.start;
@@ -83,20 +91,15 @@ export class DownloadWindow {
   }
 
   /** The wanted bytes, in order. @throws what `fetch` throws */
-  async *pieces(): AsyncGenerator<Uint8Array, undefined> {
-    const { memory, clock, buffers, end } = this.#parts;
+  async *pieces(): AsyncGenerator<Uint8Array | Pinned, undefined> {
+    const { memory, clock, end } = this.#parts;
     try {
       while (this.#sentTo <= end) {
         const span = await this.#nextSpan();
         const windowBytes = this.#windowBytes;
         const beganMs = clock.monotonicMs();
         memory.beginWait(this);
-        if (buffers === undefined) this.#giveMemory(span); // the bytes now belong to the reader
-        const isFast = windowBytes >= RANGE_BYTES_MAX;
-        const isLarge = span.takenBytes > TRANSFER_BUFFER_BYTES_MAX;
-        const loanBytes = isLarge ? LARGE_PIECE_BYTES : span.takenBytes;
-        if (loanBytes > 0 && !(isFast && memory.lend(loanBytes, this.#isSmall))) yield* this.#copied(span, DOWNLOAD_PIECE_BYTES);
-        else yield* isLarge ? this.#lentInPieces(span) : this.#lent(span);
+        yield* span.pinned === undefined ? this.#fromMemory(span) : this.#fromPageCache(span, span.pinned);
         memory.endWait(this);
         if (windowBytes === this.#windowBytes) this.#adapt(clock.monotonicMs() - beganMs);
       }
@@ -107,6 +110,7 @@ export class DownloadWindow {
   }
 
   reclaim(): void {
+    this.#unpin();
     this.#shrink();
     this.#dropSpans();
   }
@@ -135,7 +139,7 @@ export class DownloadWindow {
   }
 
   /** Fills the window, and waits for its first span. */
-  async #nextSpan(): Promise<Span> {
+  async #nextSpan(): Promise<Span<Pinned>> {
     const { memory, end } = this.#parts;
     const endTurn = memory.isContended && this.#spans.length === 0 ? await memory.turn(this.#kind) : undefined;
     try {
@@ -143,11 +147,52 @@ export class DownloadWindow {
       const [span] = this.#spans;
       assert(span !== undefined, "a download can always fetch one span");
       await span.fetched;
-      if (span.deferred !== undefined) span.bytes = await span.deferred();
+      const { deferred } = span;
+      if (deferred === undefined) return span;
+      span.pinned = deferred.pin();
+      if (span.pinned === undefined) span.bytes = await deferred.read();
+      span.deferred = undefined;
       return span;
     } finally {
       endTurn?.();
     }
+  }
+
+  /** Few bytes can be pinned at a time, so a slow reader gets the rest of the span from memory, in its next turn. */
+  async *#fromPageCache(span: Span, pinned: Pinned): AsyncGenerator<Pinned, undefined> {
+    const cancel = this.#parts.timers.after(SLOW_READER_MS, () => this.#unpin());
+    try {
+      yield pinned;
+      this.#unpin();
+    } finally {
+      cancel();
+      pinned.release();
+      span.pinned = undefined;
+    }
+  }
+
+  /** If the first span is pinned, copies what the reader has not taken of it into the memory that the span has reserved. */
+  #unpin(): void {
+    const [span] = this.#spans;
+    if (span?.pinned === undefined) return;
+    const { pinned } = span;
+    span.pinned = undefined;
+    this.#sentTo += span.sizeBytes - pinned.leftBytes;
+    if (pinned.leftBytes > 0) span.bytes = pinned.copyTo(this.#parts.memory.buffers.take(span.sizeBytes));
+    else {
+      this.#spans.shift();
+      this.#giveMemory(span);
+    }
+  }
+
+  #fromMemory(span: Span): AsyncGenerator<Uint8Array, undefined> {
+    const { memory, buffers } = this.#parts;
+    if (buffers === undefined) this.#giveMemory(span); // the bytes now belong to the reader
+    const isFast = this.#windowBytes >= RANGE_BYTES_MAX;
+    const isLarge = span.takenBytes > TRANSFER_BUFFER_BYTES_MAX;
+    const loanBytes = isLarge ? LARGE_PIECE_BYTES : span.takenBytes;
+    if (loanBytes > 0 && !(isFast && memory.lend(loanBytes, this.#isSmall))) return this.#copied(span, DOWNLOAD_PIECE_BYTES);
+    return isLarge ? this.#lentInPieces(span) : this.#lent(span);
   }
 
   /** Gives the reader the whole span. If the reader stops here, the buffer is not reused, because a write may still read it. */
@@ -225,11 +270,11 @@ export class DownloadWindow {
 
   #fetch(chunk: PlacedChunk, start: number, sizeBytes: number, takenBytes: number): void {
     const fetched = this.#parts.fetch(chunk, start, start + sizeBytes - 1, this.#abort.signal).then((result) => {
-      if (typeof result === "function") span.deferred = result;
-      else span.bytes = result;
+      if (result instanceof Uint8Array) span.bytes = result;
+      else span.deferred = result;
     });
     fetched.catch(() => {}); // the error of a prefetch is thrown when the reader reaches its span
-    const span: Span = { fetched, takenBytes };
+    const span: Span<Pinned> = { sizeBytes, fetched, takenBytes };
     this.#spans.push(span);
     this.#plannedTo += sizeBytes;
   }

@@ -12,8 +12,9 @@ import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../../
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
+import type { OnCached } from "../../core/erasure/read-stripe.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
-import type { CacheUse, ChunkRequest, ReadCached } from "../../core/ports.ts";
+import type { CachedFile, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/messages.ts";
@@ -43,7 +44,8 @@ export interface ChunkRead extends ByteRange, CacheUse {
 const NEVER_ABORTED = new AbortController().signal;
 
 /** A chunk to download. `start` and `end` select the wanted bytes within the chunk. */
-interface ChunkToGet extends NamedChunk, ChunkRead, Pick<ChunkRequest, "onCached"> {
+interface ChunkToGet extends NamedChunk, ChunkRead {
+  readonly onCached?: OnCached;
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
@@ -51,10 +53,12 @@ interface ChunkToGet extends NamedChunk, ChunkRead, Pick<ChunkRequest, "onCached
   readonly download?: object;
 }
 
-export interface DownloadOptions {
+export interface DownloadOptions<Pinned extends PinnedBytes = never> {
   readonly range?: ByteRange;
   /** Reuse memory: a yielded piece is overwritten once the next one is requested, also if there is none. */
   readonly passing?: boolean;
+  /** With `passing`: chunks in the page cache are yielded as pinned bytes, of which the reader takes all that are left. */
+  readonly pin?: PinChunk<Pinned> | undefined;
 }
 
 /**
@@ -63,31 +67,32 @@ export interface DownloadOptions {
  * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: a replica or the newest map is out of reach;
  * ACCESS_DENIED
  */
-export async function* download(
+export async function* download<Pinned extends PinnedBytes = never>(
   ports: DownloadPorts,
   path: Path,
   version: Version,
-  { range, passing = false }: DownloadOptions,
-): AsyncGenerator<Uint8Array, undefined> {
+  { range, passing = false, pin }: DownloadOptions<Pinned>,
+): AsyncGenerator<Uint8Array | Pinned, undefined> {
   assert(version.extents.length > 0, "what is downloaded is in chunks");
   const start = range?.start ?? 0;
   const end = range?.end ?? version.sizeBytes - 1;
   const { downloads: memory, wholeChunks } = ports.limits;
   const buffers = passing ? memory.buffers : undefined;
   const isDirect = buffers !== undefined && ports.chunkCache === undefined;
-  const window: DownloadWindow = new DownloadWindow({
+  const window: DownloadWindow<Pinned> = new DownloadWindow({
     memory,
     buffers,
     start,
     end,
     clock: ports.runtime.clock,
+    timers: ports.runtime.timers,
     mayExceedWindow: isDirect,
     chunks: chunksFrom(version, start),
     fetch: (chunk, start, end, signal) => {
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
       const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && !isWorthRanging(wanted);
-      return mayDefer ? getOrDefer(ports, wanted, signal, buffers) : getChunk(ports, wanted, signal, buffers);
+      return mayDefer ? getOrDefer(ports, wanted, signal, buffers, pin) : getChunk(ports, wanted, signal, buffers);
     },
   });
   try {
@@ -110,24 +115,29 @@ export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, r
  * Like `getChunk`, but a chunk in this machine's page cache is read only when the reader reaches it. It is then read, verified
  * and sent while it is in the CPU's cache, which takes a third less CPU time than reading ahead.
  */
-async function getOrDefer(
+async function getOrDefer<Pinned>(
   ports: DownloadPorts,
   wanted: ChunkToGet,
   signal: AbortSignal,
   buffers: BufferPool,
-): Promise<Uint8Array | DeferredSpan> {
-  let readCached: ReadCached | undefined;
-  const onCached = (read: ReadCached): void => {
-    readCached = read;
+  pin: PinChunk<Pinned> | undefined,
+): Promise<Uint8Array | DeferredSpan<Pinned>> {
+  const { sizeBytes, checksum, start, end } = wanted;
+  let files: readonly CachedFile[] = [];
+  const onCached: OnCached = (found) => {
+    files = found;
   };
   const fetched = await getChunk(ports, { ...wanted, onCached }, signal, buffers);
   if (fetched.length > 0) return fetched;
-  return async () => {
-    const bytes = buffers.take(wanted.sizeBytes);
-    if (readCached?.(bytes) && checksumOf(bytes) === wanted.checksum) return bytes.subarray(wanted.start, wanted.end + 1);
+  const read = async (): Promise<Uint8Array> => {
+    const bytes = buffers.take(sizeBytes);
+    const fileBytes = Math.ceil(sizeBytes / files.length);
+    const isRead = files.every((file, place) => file.read(bytes.subarray(place * fileBytes, (place + 1) * fileBytes)));
+    if (isRead && checksumOf(bytes) === checksum) return bytes.subarray(start, end + 1);
     buffers.give(bytes);
     return await getChunk(ports, wanted, signal, buffers); // it also reports a damaged copy
   };
+  return { read, pin: () => pin?.({ files, sizeBytes, checksum }, start, end) };
 }
 
 /** The wanted part of a chunk, through the cache if there is one. */
@@ -228,7 +238,7 @@ class ChunkGet {
     this.#buffers = buffers;
     this.#ports = ports;
     this.#wanted = wanted;
-    this.#order = ports.stores.readOrder(replicas, ports.runtime.random);
+    this.#order = ports.stores.readOrder(replicas, ports.runtime.random, wanted.chunk);
     this.#events = new EventQueue(ports.runtime.timers);
     this.#signal = signal;
   }

@@ -3,6 +3,7 @@ import type { DetailsOf } from "../../core/base/error-details.ts";
 import { codeOf, hasCode, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
+import type { PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
@@ -25,6 +26,8 @@ export interface FoundFile extends GetResult {
    * @throws QdfsError BAD_USAGE: the range is outside the content
    */
   withRange(range: ByteRange): FoundFile;
+  /** Like `passingBody`, but the chunks in this machine's page cache come as pinned bytes, if `pin` can provide them. */
+  pinnedBody(pin: PinChunk | undefined): AsyncIterable<Uint8Array | PinnedBytes>;
 }
 
 /**
@@ -39,12 +42,18 @@ export async function get(ports: GetPorts, path: Path, options: GetOptions): Pro
   const withRange = (wanted: ByteRange | undefined): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
     if (bytes === undefined) {
-      const body = (passing: boolean) =>
-        chunked(ports, register, version, { range, passing, isWanted: Boolean(options.version) });
-      return { ...fields, body: body(false), passingBody: body(true), withRange };
+      const body = <Pinned extends PinnedBytes>(passing: boolean, pin?: PinChunk<Pinned>) =>
+        chunked(ports, register, version, { range, passing, pin, isWanted: Boolean(options.version) });
+      return {
+        ...fields,
+        body: body<never>(false),
+        passingBody: body<never>(true),
+        pinnedBody: (pin) => body(true, pin),
+        withRange,
+      };
     }
     const body = once(range === undefined ? bytes : bytes.subarray(range.start, range.end + 1));
-    return { ...fields, body, passingBody: body, withRange };
+    return { ...fields, body, passingBody: body, pinnedBody: () => body, withRange };
   };
   return withRange(options.range);
 }
@@ -100,12 +109,12 @@ async function findIn(ports: GetPorts, path: Path, { version: number = 0, consis
 }
 
 /** Downloads a chunked version. `isWanted` means that the caller asked for this version number, not for the current one. */
-async function* chunked(
+async function* chunked<Pinned extends PinnedBytes = never>(
   ports: GetPorts,
   path: Path,
   version: Version,
-  { isWanted, ...options }: DownloadOptions & { readonly isWanted: boolean },
-): AsyncGenerator<Uint8Array, undefined> {
+  { isWanted, ...options }: DownloadOptions<Pinned> & { readonly isWanted: boolean },
+): AsyncGenerator<Uint8Array | Pinned, undefined> {
   try {
     yield* download(ports, path, version, options);
   } catch (error) {

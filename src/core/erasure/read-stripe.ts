@@ -3,10 +3,11 @@
  * usually nothing is decoded or copied. For each one that is late, missing or damaged, a parity shard is fetched. The chunk is
  * verified against the stripe (P44). Single shards are verified only to find a damaged one, and before they are decoded.
  */
+import { NO_BYTES } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import type { ChunkId } from "../base/ids.ts";
-import type { Timers } from "../ports.ts";
+import type { CachedFile, ChunkRequest, Timers } from "../ports.ts";
 import { EventQueue } from "../routing/event-queue.ts";
 import type { Stripe } from "../wire/messages.ts";
 import { shardBytesOf } from "../wire/stripe.ts";
@@ -14,12 +15,25 @@ import { decodeData } from "./reed-solomon.ts";
 
 type Allocate = (sizeBytes: number) => Uint8Array;
 
+/** Gets the files of a chunk that is in this machine's page cache: one copy, or the data shards in order. */
+export type OnCached = (files: readonly CachedFile[]) => void;
+
 export interface ShardSource {
   readonly timers: Timers;
   /** If no shard arrives for this long, other shards are requested in place of the late ones. */
   readonly hedgeMs: number;
-  /** The shard of a place, in memory from `allocate`. Rejects with NOT_FOUND or CORRUPT only if it is certainly not there. */
-  readonly fetch: (place: number, allocate: Allocate, signal: AbortSignal) => Promise<Uint8Array>;
+  /**
+   * The shard of a place, in memory from `allocate`. Rejects with NOT_FOUND or CORRUPT only if it is certainly not there.
+   * `onCached`: see ChunkRequest.
+   */
+  readonly fetch: (
+    place: number,
+    allocate: Allocate,
+    signal: AbortSignal,
+    onCached?: ChunkRequest["onCached"],
+  ) => Promise<Uint8Array>;
+  /** If all data shards are in the page cache, this is called, and the result is empty. The caller reads and verifies them. */
+  readonly onCached?: OnCached | undefined;
   /** Whether the holder of this place is unlikely to answer. Such holders are asked last. */
   readonly isDoubtful: (place: number) => boolean;
   /** Called when the shard of this place is missing or damaged. */
@@ -32,17 +46,22 @@ export interface ShardSource {
 
 type Shard = readonly [place: number, bytes: Uint8Array];
 
-type Event = { readonly place: number } & ({ readonly bytes: Uint8Array } | { readonly error: unknown });
+type Event = { readonly place: number } & (
+  | { readonly bytes: Uint8Array }
+  | { readonly file: CachedFile }
+  | { readonly error: unknown }
+);
 
 /**
  * The verified bytes of the chunk.
  * @throws QdfsError CORRUPT: fewer than k good shards exist; QUORUM_UNAVAILABLE: fewer than k are within reach
  */
 export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSource): Promise<Uint8Array> {
-  const { k, m } = stripe;
+  const { k } = stripe;
   const shardBytes = shardBytesOf(stripe);
-  let whole = source.allocate?.(k * shardBytes) ?? new Uint8Array(k * shardBytes);
-  const partOf = (place: number): Uint8Array => whole.subarray(place * shardBytes, (place + 1) * shardBytes);
+  let memory: Uint8Array | undefined;
+  const whole = (): Uint8Array => (memory ??= source.allocate?.(k * shardBytes) ?? new Uint8Array(k * shardBytes));
+  const partOf = (place: number): Uint8Array => whole().subarray(place * shardBytes, (place + 1) * shardBytes);
   const unasked = [...stripe.holders.keys()].sort((a, b) => Number(source.isDoubtful(a)) - Number(source.isDoubtful(b)));
   const events = new EventQueue<Event>(source.timers);
   const abort = new AbortController();
@@ -50,25 +69,44 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
   const good = new Map<number, Uint8Array>();
   /** The shards that have arrived, and have not been compared with their checksums. */
   const unverified = new Map<number, Uint8Array>();
+  /** The data shards that are in the page cache, and have not been read. */
+  const cached = new Map<number, CachedFile>();
   const failures = new Map<number, unknown>();
 
+  const fetch = (place: number, mayDefer: boolean): void => {
+    const allocate: Allocate = (sizeBytes) => (place < k && sizeBytes === shardBytes ? partOf(place) : new Uint8Array(sizeBytes));
+    let file: CachedFile | undefined;
+    const onCached = (found: CachedFile): void => {
+      file = found;
+    };
+    pending.add(place);
+    source.fetch(place, allocate, abort.signal, mayDefer ? onCached : undefined).then(
+      (bytes) => events.push(file === undefined ? { place, bytes } : { place, file }),
+      (error: unknown) => events.push({ place, error }),
+    );
+  };
   const ask = (count: number): void => {
-    for (const place of unasked.splice(0, count)) {
-      const part = place < k ? partOf(place) : undefined;
-      pending.add(place);
-      source
-        .fetch(place, (sizeBytes) => (sizeBytes === part?.length ? part : new Uint8Array(sizeBytes)), abort.signal)
-        .then(
-          (bytes) => events.push({ place, bytes }),
-          (error: unknown) => events.push({ place, error }),
-        );
+    for (const place of unasked.splice(0, count)) fetch(place, place < k && source.onCached !== undefined);
+  };
+  const lackingCount = (): number => k - good.size - unverified.size - cached.size;
+  const readCached = (): void => {
+    for (const [place, file] of cached) {
+      if (file.read(partOf(place))) unverified.set(place, partOf(place));
+      else fetch(place, false);
     }
+    cached.clear();
   };
   const failed = (place: number, error: unknown): void => {
     if (!isOperatingFailure(error)) throw error;
     failures.set(place, error);
     if (isCertain(error)) source.onBad(place);
     if (!abort.signal.aborted) ask(1);
+  };
+  const note = (event: Event): void => {
+    pending.delete(event.place);
+    if ("error" in event) failed(event.place, event.error);
+    else if ("file" in event) cached.set(event.place, event.file);
+    else unverified.set(event.place, event.bytes);
   };
   const verifyShards = (): void => {
     for (const [place, bytes] of unverified) {
@@ -86,14 +124,17 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     while (good.size < k && pending.size > 0) {
       const event = await events.next(source.hedgeMs);
       if (event === undefined) {
-        ask(k - good.size - unverified.size);
+        ask(lackingCount());
         continue;
       }
-      pending.delete(event.place);
-      if ("error" in event) failed(event.place, event.error);
-      else unverified.set(event.place, event.bytes);
-      if (good.size + unverified.size < k && pending.size > 0) continue;
-      const joined = areDataShards(stripe, unverified) ? assemble(stripe, unverified, whole) : undefined;
+      note(event);
+      if (lackingCount() > 0 && pending.size > 0) continue;
+      if (cached.size === k) {
+        source.onCached?.([...cached].sort(([one], [other]) => one - other).map(([, file]) => file));
+        return NO_BYTES;
+      }
+      readCached();
+      const joined = areDataShards(stripe, unverified) ? assemble(stripe, unverified, whole()) : undefined;
       if (joined !== undefined) return joined;
       verifyShards();
     }
@@ -101,14 +142,10 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     source.signal?.removeEventListener("abort", cancel);
     if (pending.size > 0) cancel();
   }
-  if (good.size < k) {
-    const causes = [...failures].map(([place, error]) => `shard ${place}: ${messageOf(error)}`);
-    const code = [...failures.values()].filter(isCertain).length > m ? "CORRUPT" : "QUORUM_UNAVAILABLE";
-    throw new QdfsError(code, `chunk ${chunk} needs ${k} shards, and ${good.size} were read (${causes.join("; ")})`, { chunk });
-  }
+  if (good.size < k) throw tooFewShards(chunk, stripe, good.size, failures);
 
-  if ([...pending].some((place) => place < k)) whole = new Uint8Array(k * shardBytes); // use fresh memory, because a late transfer may still write to the first buffer
-  const bytes = assemble(stripe, good, whole);
+  const mayBeOverwritten = [...pending].some((place) => place < k); // by a late transfer
+  const bytes = assemble(stripe, good, mayBeOverwritten ? new Uint8Array(k * shardBytes) : whole());
   if (bytes !== undefined) return bytes;
   if (stripe.unchecked && [...good.keys()].some((place) => place >= k)) return await readAroundParity(chunk, stripe, source);
   throw wrongShards(chunk);
@@ -177,6 +214,12 @@ function areDataShards(stripe: Stripe, shards: ReadonlyMap<number, Uint8Array>):
 
 function isIntact(stripe: Stripe, place: number, bytes: Uint8Array): boolean {
   return bytes.length === shardBytesOf(stripe) && checksumOf(bytes) === stripe.checksums[place];
+}
+
+function tooFewShards(chunk: ChunkId, { k, m }: Stripe, goodCount: number, failures: ReadonlyMap<number, unknown>): QdfsError {
+  const causes = [...failures].map(([place, error]) => `shard ${place}: ${messageOf(error)}`);
+  const code = [...failures.values()].filter(isCertain).length > m ? "CORRUPT" : "QUORUM_UNAVAILABLE";
+  return new QdfsError(code, `chunk ${chunk} needs ${k} shards, and ${goodCount} were read (${causes.join("; ")})`, { chunk });
 }
 
 function wrongShards(chunk: ChunkId): QdfsError {

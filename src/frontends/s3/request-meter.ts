@@ -1,4 +1,4 @@
-/** The metrics of S3 for Prometheus: how long requests take, and how many gateways answer them. */
+/** The metrics of S3 for Prometheus: how long requests take, how objects are sent, and how many gateways answer them. */
 import { durations, metric } from "../../core/base/metrics/exposition.ts";
 import { Histogram } from "../../core/base/metrics/histogram.ts";
 
@@ -6,6 +6,7 @@ const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DEL
 
 export class RequestMeter {
   readonly #times = new Map<string, Histogram>();
+  #zeroCopyBytes = 0;
 
   observe(method: string, status: number, tookMs: number): void {
     const labels = `method="${METHODS.has(method) ? method : "other"}",status="${status}"`;
@@ -17,9 +18,18 @@ export class RequestMeter {
     times.observe(tookMs);
   }
 
+  sentWithoutCopy(sizeBytes: number): void {
+    this.#zeroCopyBytes += sizeBytes;
+  }
+
   metrics(): string {
     const help = "Time to the first byte of the response to S3 requests, by method and status.";
-    return durations("qdfs_s3_request_duration_seconds", help, [...this.#times]);
+    return (
+      durations("qdfs_s3_request_duration_seconds", help, [...this.#times]) +
+      metric("qdfs_s3_zero_copy_bytes_total", "Bytes of S3 objects that were sent from the page cache without a copy.", [
+        ["", this.#zeroCopyBytes],
+      ])
+    );
   }
 }
 

@@ -1,7 +1,9 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { chunkPinner } from "../../adapters/storage/files/pinned-read.ts";
 import { traffic } from "../../adapters/telemetry/traffic.ts";
+import { PinningResponses, sendPinned, write } from "../../adapters/transport/send-pinned.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
@@ -17,6 +19,9 @@ import { traceRequest } from "./tracing.ts";
 const LINGER_MS = 120_000;
 /** A body up to this size that comes in one piece is sent in the same call as its headers. */
 const SMALL_BODY_BYTES = 64 * 1024;
+
+/** All downloads of this process share its limits. */
+const pinning = new PinningResponses(chunkPinner);
 
 interface RequestEvents {
   /** Called before the body is read. */
@@ -51,9 +56,10 @@ export async function respond(
   const source = body();
   const memory = requestMemory().reserve(timers, socket);
   response.once("close", memory.release);
+  const pin = pinning.pinFor(response);
   const startMs = clock.monotonicMs();
   const answer = await traceRequest(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, ...peer }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, pin, ...peer }),
   );
   if (answer.status < 400) onAccepted();
   onChecked();
@@ -75,7 +81,7 @@ export async function respond(
   }
   if (record !== undefined && typeof answer.body === "object") {
     try {
-      await send(response, socket, answer, record);
+      await send(response, socket, meter, answer, record);
     } finally {
       if (record.sentBytes < Number(answer.headers["content-length"])) record.error = "IncompleteResponse";
       gateway.requestLog?.write(record, startMs);
@@ -86,7 +92,7 @@ export async function respond(
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
     response.end();
-  } else await send(response, socket, answer);
+  } else await send(response, socket, meter, answer);
 }
 
 function peerOf({ socket }: IncomingMessage): Pick<IncomingRequest, "address" | "tlsVersion"> {
@@ -150,6 +156,7 @@ function lengthOf({ status, body = "" }: Answer, method: string): Record<string,
 async function send(
   response: ServerResponse,
   socket: RequestSocket,
+  meter: RequestMeter,
   { body, headers }: Answer,
   record?: RequestRecord,
 ): Promise<void> {
@@ -160,15 +167,20 @@ async function send(
   }
   const sizeBytes = Number(headers["content-length"]);
   socket.willSend(sizeBytes);
+  const count = (sentBytes: number, isZeroCopy = false): void => {
+    traffic.sentBytes += sentBytes;
+    if (isZeroCopy) meter.sentWithoutCopy(sentBytes);
+    if (record !== undefined) record.sentBytes += sentBytes;
+  };
   for await (const piece of body) {
     if (response.destroyed) return;
-    traffic.sentBytes += piece.length;
-    if (record !== undefined) record.sentBytes += piece.length;
     socket.setWriting(true);
-    // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
-    if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) response.end(Buffer.from(piece));
-    else if (piece.length > 0)
-      await new Promise<void>((resolve, reject) => response.write(piece, (error) => (error ? reject(error) : resolve())));
+    if (piece instanceof Uint8Array) {
+      count(piece.length);
+      // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
+      if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) response.end(Buffer.from(piece));
+      else if (piece.length > 0) await write(response, piece);
+    } else await sendPinned(response, piece, count);
     socket.setWriting(false);
   }
   socket.liftLimits();

@@ -9,13 +9,23 @@ const CHUNK = Uint8Array.from({ length: 1_001 }, (_, at) => at * 31);
 const { stripe, shards } = encodeStripe(CHUNK, { k: 4, m: 2 });
 
 /** Reads the chunk. `faults` says by place what goes wrong. */
-async function read(faults = {}, { doubtful = [], of = stripe, stored = shards } = {}) {
+async function read(faults = {}, { doubtful = [], of = stripe, stored = shards, onCached = undefined } = {}) {
   const runtime = new FakeRuntime(1);
   const [asked, bad, late] = [[], [], []];
-  const fetch = async (place, allocate) => {
+  const fetch = async (place, allocate, _signal, defer) => {
     asked.push(place);
     const fault = faults[place];
     if (fault === "NOT_FOUND" || fault === "NODE_UNREACHABLE") throw new QdfsError(fault, fault);
+    if (defer && fault !== "late" && fault !== "remote") {
+      const read = (target) => {
+        target.set(stored[place]);
+        if (fault === "damaged") target[3] ^= 1;
+        return fault !== "evicted";
+      };
+      if (fault === "slow") await new Promise((resolve) => runtime.timers.after(50, resolve));
+      defer({ path: String(place), read });
+      return new Uint8Array(0);
+    }
     const bytes = allocate(shards[place].length);
     if (fault === "late") await new Promise(() => late.push(bytes));
     if (fault === "slow") await new Promise((resolve) => runtime.timers.after(500, resolve));
@@ -27,6 +37,7 @@ async function read(faults = {}, { doubtful = [], of = stripe, stored = shards }
     timers: runtime.timers,
     hedgeMs: 100,
     fetch,
+    onCached,
     isDoubtful: (at) => doubtful.includes(at),
     onBad: (at) => bad.push(at),
   };
@@ -80,4 +91,20 @@ test("a chunk with wrong parity counts as lost only if the shards that could giv
   expect((await read({ 1: "NOT_FOUND", 5: "NODE_UNREACHABLE" }, withWrong(4))).result).toBe("QUORUM_UNAVAILABLE");
   expect((await read({ 1: "NOT_FOUND" }, withWrong(4, 5))).result).toBe("CORRUPT");
   expect((await read({ 1: "damaged", 2: "NOT_FOUND" }, withWrong(5))).result).toBe("CORRUPT");
+});
+
+test("data shards that are all in the page cache are left to the caller, in their order", async () => {
+  const paths = [];
+  const onCached = (files) => paths.push(...files.map(({ path }) => path));
+  expect(await read({ 1: "slow" }, { onCached })).toEqual({ result: new Uint8Array(0), asked: [0, 1, 2, 3], bad: [] });
+  expect(paths).toEqual(["0", "1", "2", "3"]);
+});
+
+test.each([
+  [{ 2: "remote" }, [0, 1, 2, 3], []],
+  [{ 2: "late" }, [0, 1, 2, 3, 4], []],
+  [{ 0: "evicted", 2: "remote" }, [0, 1, 2, 3, 0], []],
+  [{ 0: "damaged", 2: "NOT_FOUND" }, [0, 1, 2, 3, 4, 5], [2, 0]],
+])("with %j, the cached shards are read and verified like any others", async (faults, asked, bad) => {
+  expect(await read(faults, { onCached: () => expect.unreachable() })).toEqual({ result: CHUNK, asked, bad });
 });

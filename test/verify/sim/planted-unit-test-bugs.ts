@@ -13,6 +13,7 @@ import { COORDINATOR_GUARD_BUGS } from "./planted-coordinator-bugs.ts";
 import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { DISK_BUGS } from "./planted-disk-bugs.ts";
+import { DOWNLOAD_BUGS } from "./planted-download-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
 import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
@@ -647,6 +648,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...TREE_GUARD_BUGS,
   ...MIRROR_UNIT_TEST_BUGS,
   ...RANGE_UNIT_TEST_BUGS,
+  ...DOWNLOAD_BUGS,
   ...DIRECT_UNIT_TEST_BUGS,
   ...COPY_UNIT_TEST_BUGS,
   ...COLLECTOR_GUARD_BUGS,

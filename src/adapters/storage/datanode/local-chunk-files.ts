@@ -16,6 +16,7 @@ import type { LocalChunkFiles, Log, StagedFile } from "../../../core/ports.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
+import { loadInHugePages } from "../files/huge-pages.ts";
 import { NewFile } from "../files/new-file.ts";
 import { chunkPath, stagingDirectory } from "./chunk-files.ts";
 import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
@@ -52,10 +53,12 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
     stage: (bytes, chunk, signal) => writeOrder.run(chunk, bytes.length, () => stage(staging, bytes), signal).catch(failed),
     read: async (chunk, target, start = 0, isUncached = false, signal) => {
       const isDirect = isUncached && cached.isSupported && isFirstRead(chunk);
+      if (isUncached && cached.isSupported && !isDirect) await loadInHugePages(chunkPath(dataDir, chunk), target.length);
       const read = (): Promise<boolean> => readFileRange(chunkPath(dataDir, chunk), start, target, isDirect);
       return (await (isDirect ? readOrder.run(chunk, target.length, read, signal) : read()).catch(failed)) ?? false;
     },
     readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
+    pathOf: (chunk) => chunkPath(dataDir, chunk),
   };
 }
 

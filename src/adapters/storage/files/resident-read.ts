@@ -10,23 +10,32 @@ import { loadIsResident, loadReadNoWait } from "./cached-read.ts";
 
 const SYS_OPENAT2 = 437;
 const AT_FDCWD = -100;
-const O_CLOEXEC = 0x80000;
+export const O_CLOEXEC = 0x80000;
 const RESOLVE_CACHED = 0x20n;
 
+/** Opens a file for reading. Returns -1 if that fails, or if a part of the path would have to be looked up on the disk. */
+export type OpenResident = (path: string, flags: number) => number;
+
 /** Returns undefined unless this is Linux 5.12 or later, and the process may call `openat2`. */
-export function residentReader(): ReadResident | undefined {
-  const read = loadReadNoWait();
-  const libc = read && tryLoadLibc(["syscall"]);
-  if (read === undefined || libc === undefined) return undefined;
-  const open = (path: string, flags: number): number => {
+export function loadOpenResident(): OpenResident | undefined {
+  const libc = tryLoadLibc(["syscall"]);
+  if (libc === undefined) return undefined;
+  const open: OpenResident = (path, flags) => {
     const how = BigUint64Array.of(BigInt(constants.O_RDONLY | constants.O_NONBLOCK | O_CLOEXEC | flags), 0n, RESOLVE_CACHED);
     return libc.syscall(SYS_OPENAT2, AT_FDCWD, Buffer.from(`${path}\0`), how, how.byteLength);
   };
-  const isResident = loadIsResident();
   const root = open("/", 0);
   if (root < 0) return undefined;
   closeSync(root);
+  return open;
+}
 
+/** Returns undefined where `loadOpenResident` does. */
+export function residentReader(): ReadResident | undefined {
+  const read = loadReadNoWait();
+  const open = read && loadOpenResident();
+  if (read === undefined || open === undefined) return undefined;
+  const isResident = loadIsResident();
   return (path, start, target) => {
     const file = target.length === 0 ? -1 : open(path, constants.O_NOATIME);
     if (file < 0) return false;

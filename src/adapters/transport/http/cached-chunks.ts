@@ -51,7 +51,7 @@ export class CachedChunkConnections extends HttpConnections {
     const read = (bytes: Uint8Array): boolean => path !== undefined && this.#read?.(path, Number(start), bytes) === true;
     if (!path?.endsWith(`/${parseChunkPath(target)?.chunk}`) || !this.#acceptsPath(http, path) || !read(PROBE)) return undefined;
     if (onCached !== undefined) {
-      onCached(read);
+      onCached({ path, read });
       return NO_BYTES;
     }
     const body = allocate(200, Number(size));

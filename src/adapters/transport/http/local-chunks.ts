@@ -111,7 +111,7 @@ async function get(
       request.onCached !== undefined &&
       files.readCached(chunk, PROBE, Number(start) + randomInt(Math.min(Number(size), CHUNK_BYTES_MAX) || 1))
     ) {
-      request.onCached((target) => files.readCached(chunk, target, Number(start)));
+      request.onCached({ path: files.pathOf(chunk), read: (target) => files.readCached(chunk, target, Number(start)) });
       return { status: 200, body: NO_BYTES };
     }
     const isUncached = request.onCached !== undefined;

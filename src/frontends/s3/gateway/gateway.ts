@@ -7,7 +7,7 @@ import { parseTraceContext } from "../../../core/base/trace-context.ts";
 import { withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
 import { signingTimeMs, withClusterTime } from "../../../core/cluster/time/running-time.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
-import type { Runtime } from "../../../core/ports.ts";
+import type { PinChunk, Runtime } from "../../../core/ports.ts";
 import { refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
 import type { AccessKeys } from "../../iam/access-keys.ts";
 import { Authorizer } from "../../iam/authorize.ts";
@@ -130,6 +130,8 @@ export interface IncomingRequest {
   readonly body: AsyncIterable<Uint8Array>;
   /** The memory of this request. The server releases it when the response has ended. */
   readonly memory?: Reservation | undefined;
+  /** If set, the body of the answer may have pinned bytes. */
+  readonly pin?: PinChunk | undefined;
   /** The gateway fills in what it finds out about the request. Undefined: nothing is logged. */
   readonly record?: RequestRecord | undefined;
   /** Called when the signature has been verified, or an unsigned request has been authorized. The body may still be unread. */
@@ -203,7 +205,7 @@ export class Gateway {
   }
 
   /** Handles one request. Never rejects: failures become error responses. */
-  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: IncomingRequest): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, pin, ...peer }: IncomingRequest): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = async (error: unknown): Promise<S3Response> => {
       const thrown = await this.#owners.errorFor(error);
@@ -234,7 +236,7 @@ export class Gateway {
       if (mayWriteObjects) release = this.#parts.client.cacheGroup?.hold();
       answer = await (isForSts(request)
         ? this.#answerSts(request, body, peer, requestId, record)
-        : this.#carryOut(request, body, peer, { memory, record, onAccepted })
+        : this.#carryOut(request, body, peer, { memory, record, onAccepted, pin })
       ).catch(refuse);
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
@@ -286,7 +288,7 @@ export class Gateway {
     request: S3Request,
     source: AsyncIterable<Uint8Array>,
     peer: Omit<Origin, "isSecure">,
-    { memory, record, onAccepted }: Pick<IncomingRequest, "memory" | "record" | "onAccepted">,
+    { memory, record, onAccepted, pin }: Pick<IncomingRequest, "memory" | "record" | "onAccepted" | "pin">,
   ): Promise<S3Response> {
     const { runtime, region, configuredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
@@ -318,6 +320,7 @@ export class Gateway {
       identifyAgain,
       memory,
       onAccepted,
+      pin,
       record,
       runtime,
       random: runtime.random,

@@ -2,7 +2,7 @@
 
 import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
-import type { FileVersion, GetResult, ReadOptions } from "../../../client/types.ts";
+import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/attributes.ts";
 import { partChecksums } from "../../s3-protocol/part-checksums.ts";
@@ -84,10 +84,10 @@ export async function getObject(call: Call): Promise<S3Response> {
 }
 
 /** Reads the first piece before the status is sent, so that a failure becomes an error response instead of a truncated 200. */
-async function withFirstPieceRead(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+async function withFirstPieceRead<Piece>(body: AsyncIterable<Piece>): Promise<AsyncIterable<Piece>> {
   const pieces = body[Symbol.asyncIterator]();
-  let first: IteratorResult<Uint8Array> | undefined = await pieces.next();
-  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+  let first: IteratorResult<Piece> | undefined = await pieces.next();
+  const next = async (): Promise<IteratorResult<Piece>> => {
     const piece = first ?? (await pieces.next());
     first = undefined;
     return piece;
@@ -97,18 +97,18 @@ async function withFirstPieceRead(body: AsyncIterable<Uint8Array>): Promise<Asyn
 
 type RequestedRange = ByteRange | { readonly last: number };
 
-function whole(call: Call, { version, guarantee, passingBody }: GetResult, checksums = version.headers): S3Response {
+function whole(call: Call, { version, guarantee, pinnedBody }: FoundFile, checksums = version.headers): S3Response {
   const headers = {
     ...headersOf(call.request, version, checksums),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(version.sizeBytes),
   };
-  return { headers, ...(call.request.method === "GET" && { body: passingBody }) };
+  return { headers, ...(call.request.method === "GET" && { body: pinnedBody(call.pin) }) };
 }
 
 function partial(
   call: Call,
-  { version, guarantee, passingBody }: GetResult,
+  { version, guarantee, pinnedBody }: FoundFile,
   { start, end }: ByteRange,
   checksums = {},
 ): S3Response {
@@ -118,7 +118,7 @@ function partial(
     "content-length": String(end - start + 1),
     "content-range": `bytes ${start}-${end}/${version.sizeBytes}`,
   };
-  return { status: 206, headers, ...(call.request.method === "GET" && { body: passingBody }) };
+  return { status: 206, headers, ...(call.request.method === "GET" && { body: pinnedBody(call.pin) }) };
 }
 
 /** The whole object, or the wanted range of it. */

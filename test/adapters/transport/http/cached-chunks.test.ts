@@ -10,7 +10,7 @@ import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-cli
 import { CachedChunkConnections } from "../../../../src/adapters/transport/http/cached-chunks.ts";
 import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
-import type { ChunkRequest, ReadCached, ReadResident } from "../../../../src/core/ports.ts";
+import type { CachedFile, ChunkRequest, ReadResident } from "../../../../src/core/ports.ts";
 import { evictFromCache } from "../../../../src/tools/bench/machine.ts";
 import { codeFrom } from "../../../support/refusal.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
@@ -64,14 +64,15 @@ describe.if(read(otherFile, 0, new Uint8Array(1)))("with openat2 and RWF_NOWAIT"
 
   test("a deferred copy neither updates the access time nor loads evicted bytes", async () => {
     using node = started();
-    const reads: ReadCached[] = [];
-    expect(await node.get({ onCached: (later) => reads.push(later) })).toHaveLength(0);
+    const files: CachedFile[] = [];
+    expect(await node.get({ onCached: (file) => files.push(file) })).toHaveLength(0);
+    expect(files.map(({ path }) => path)).toEqual([node.path]);
     utimesSync(node.path, 1, 1);
     const target = new Uint8Array(BYTES.length);
-    expect([reads[0](target), BYTES.equals(target), statSync(node.path).atimeMs]).toEqual([true, true, 1000]);
+    expect([files[0].read(target), BYTES.equals(target), statSync(node.path).atimeMs]).toEqual([true, true, 1000]);
     node.evict();
     const { fsRead } = process.resourceUsage();
-    expect([reads[0](target), process.resourceUsage().fsRead]).toEqual([false, fsRead]);
+    expect([files[0].read(target), process.resourceUsage().fsRead]).toEqual([false, fsRead]);
   });
 
   test("the socket is used for another machine, and if the DataNode names an evicted file, a wrong one or none", async () => {

@@ -14,7 +14,7 @@ import { startHttpServer } from "../../../../src/adapters/transport/http/server.
 import { checksumOf } from "../../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { CHUNK_BYTES_MAX } from "../../../../src/core/limits.ts";
-import type { BulkHandler, LocalChunkFiles, ReadCached } from "../../../../src/core/ports.ts";
+import type { BulkHandler, CachedFile, LocalChunkFiles } from "../../../../src/core/ports.ts";
 import { evictFromCache } from "../../../../src/tools/bench/machine.ts";
 import { until } from "../../../support/patience.ts";
 import { codeFrom } from "../../../support/refusal.ts";
@@ -50,12 +50,12 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   const find = (): LocalChunkFiles | undefined => {
     const real = localChunkFiles(directory, DISK, runtime.log);
     if (real === undefined) return undefined;
-    const { stage, read, readCached } = { ...real, ...change(real) };
+    const { stage, read, readCached, pathOf } = { ...real, ...change(real) };
     const noted = async (chunk: string, target: Uint8Array, start?: number, isUncached?: boolean) => {
       seen.reads.push(await read(chunk, target, start, isUncached));
       return seen.reads.at(-1) === true;
     };
-    return { stage, read: noted, readCached };
+    return { stage, read: noted, readCached, pathOf };
   };
   const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(find));
   const put = (index: number, checksum = SUM, signal?: AbortSignal) =>
@@ -101,17 +101,17 @@ test("chunks that are sent together with the first one wait for its receipt, and
 test("a chunk in the page cache is left to be read later, but only with the DataNode's permission", async () => {
   let isCached = true;
   using node = await started(() => ({ readCached: (_, target, start) => isCached && BYTES.copy(target, 0, start) > 0 }));
-  const reads: ReadCached[] = [];
-  const get = () => node.client.getChunk(node.http, idOf(0), { onCached: (read) => reads.push(read) });
+  const files: CachedFile[] = [];
+  const get = () => node.client.getChunk(node.http, idOf(0), { onCached: (file) => files.push(file) });
   expect(await get()).toHaveLength(0);
   const target = new Uint8Array(BYTES.length);
-  expect([reads[0]?.(target), BYTES.equals(target)]).toEqual([true, true]);
+  expect([files[0]?.read(target), BYTES.equals(target)]).toEqual([true, true]);
   node.seen.refusal = new QdfsError("ACCESS_DENIED", "refused");
   expect(await codeFrom(get())).toBe("ACCESS_DENIED");
   node.seen.refusal = undefined;
   isCached = false;
   expect(BYTES.equals(await get())).toBe(true);
-  expect(reads).toHaveLength(1);
+  expect(files.map(({ path }) => path)).toEqual([chunkPath(node.directory, idOf(0))]);
 });
 
 const probe = join(temporary(), "probe");

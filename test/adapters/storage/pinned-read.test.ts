@@ -1,0 +1,94 @@
+/** Chunks that are verified in the page cache, and held there by pipes. */
+import { describe, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { closeSync, openSync, readFileSync, rmSync, statSync, truncateSync, utimesSync } from "node:fs";
+import { chunkPinner, PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
+import { MIB } from "../../../src/core/limits.ts";
+import { evictFromCache } from "../../../src/tools/bench/machine.ts";
+import { CAN_PIN, cachedChunk, flipBit, openCount } from "../../support/pinning.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+
+const temporary = temporaryDirs();
+const BYTES = randomBytes(4 * MIB);
+const LAST = BYTES.length - 1;
+const pin = chunkPinner();
+const restOf = (pinned) => Buffer.from(pinned.copyTo(new Uint8Array(BYTES.length + 1)));
+
+describe.if(CAN_PIN)("on Linux", () => {
+  test.each([1, 2, 8])("a chunk in %i files is pinned whole or in part, and leaves no descriptor and no mapping", (count) => {
+    const [directory, pipes] = [temporary(), openCount("pipe")];
+    const chunk = cachedChunk(directory, BYTES, count);
+    for (const [start, end] of [
+      [0, LAST],
+      [1, LAST - 1],
+      [2 * MIB - 1, 2 * MIB],
+      [3 * MIB + 4097, LAST],
+      [0, 0],
+    ]) {
+      const pinned = pin(chunk, start, end);
+      expect(pinned.leftBytes).toBe(end + 1 - start);
+      expect(readFileSync("/proc/self/maps", "utf8")).not.toContain(directory);
+      const first = Buffer.from(pinned.copyTo(new Uint8Array(MIB)));
+      expect(Buffer.concat([first, restOf(pinned)]).equals(BYTES.subarray(start, end + 1))).toBe(true);
+      expect([pinned.leftBytes, openCount("pipe")]).toEqual([0, pipes]);
+    }
+  });
+
+  test("a copy may end within a page, but a shard may not, because the next one could not be mapped behind it", () => {
+    const bytes = BYTES.subarray(0, 300_002);
+    expect(restOf(pin(cachedChunk(temporary(), bytes), 0, 300_001)).equals(bytes)).toBe(true);
+    expect(pin(cachedChunk(temporary(), bytes, 2), 0, 300_001)).toBeUndefined();
+  });
+
+  test.each([1, 2])("a chunk in %i files with a flipped bit is not pinned, nor is a range of it", (count) => {
+    const [chunk, pipes] = [cachedChunk(temporary(), BYTES, count), openCount("pipe")];
+    flipBit(chunk.files.at(-1).path, MIB);
+    expect([pin(chunk, 0, LAST), pin(chunk, 0, 99), openCount("pipe")]).toEqual([undefined, undefined, pipes]);
+  });
+
+  test("a file that is short or missing is not pinned", () => {
+    const [chunk, pipes] = [cachedChunk(temporary(), BYTES), openCount("pipe")];
+    for (const sizeBytes of [LAST, MIB, 0]) {
+      truncateSync(chunk.files[0].path, sizeBytes);
+      expect(pin(chunk, 0, LAST)).toBeUndefined();
+    }
+    rmSync(chunk.files[0].path);
+    expect([pin(chunk, 0, LAST), openCount("pipe")]).toEqual([undefined, pipes]);
+  });
+
+  test("a file that is open for writing is not mapped, because it could shrink meanwhile", () => {
+    const chunk = cachedChunk(temporary(), BYTES);
+    const writer = openSync(chunk.files[0].path, "r+");
+    expect(pin(chunk, 0, LAST)).toBeUndefined();
+    closeSync(writer);
+    expect(restOf(pin(chunk, 0, LAST)).equals(BYTES)).toBe(true);
+  });
+
+  test("pinning neither loads evicted bytes nor updates the access time", () => {
+    const directory = temporary();
+    const chunk = cachedChunk(directory, BYTES);
+    utimesSync(chunk.files[0].path, 1, 1);
+    pin(chunk, 0, LAST).release();
+    expect(statSync(chunk.files[0].path).atimeMs).toBe(1000);
+    evictFromCache(directory);
+    const { fsRead } = process.resourceUsage();
+    expect([pin(chunk, 0, LAST), process.resourceUsage().fsRead]).toEqual([undefined, fsRead]);
+  });
+
+  test("pinned bytes outlast an eviction and the deletion of their file", () => {
+    const directory = temporary();
+    const pinned = pin(cachedChunk(directory, BYTES), 0, LAST);
+    evictFromCache(directory);
+    rmSync(directory, { recursive: true });
+    expect(restOf(pinned).equals(BYTES)).toBe(true);
+  });
+
+  test("the number of pipes is limited, and released ones make room", () => {
+    const [chunk, pipes] = [cachedChunk(temporary(), BYTES), openCount("pipe")];
+    const all = Array.from({ length: PIPES_MAX / 4 + 2 }, () => pin(chunk, 0, LAST)).filter(Boolean);
+    const usedCount = openCount("pipe") - pipes;
+    for (const pinned of all) pinned.release();
+    expect([usedCount, openCount("pipe")]).toEqual([PIPES_MAX, pipes]);
+    expect(restOf(pin(chunk, 0, LAST)).equals(BYTES)).toBe(true);
+  });
+});

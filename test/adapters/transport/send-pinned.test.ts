@@ -1,0 +1,134 @@
+/** Pinned bytes bypass the runtime's HTTP server. These tests check what that assumes of the runtime. */
+import { describe, expect, test } from "bun:test";
+import { createPublicKey, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { connect } from "node:net";
+import { chunkPinner } from "../../../src/adapters/storage/files/pinned-read.ts";
+import { descriptorOf, limitSocketBuffer } from "../../../src/adapters/transport/descriptors.ts";
+import { PINNING_RESPONSES_MAX, PinningResponses, sendPinned, write } from "../../../src/adapters/transport/send-pinned.ts";
+import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
+import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
+import { KIB, MIB } from "../../../src/core/limits.ts";
+import { until } from "../../support/patience.ts";
+import { CAN_PIN, cachedChunk } from "../../support/pinning.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+
+const BYTES = randomBytes(4 * MIB);
+const CHUNK = cachedChunk(temporaryDirs()(), BYTES);
+const pin = chunkPinner();
+/** A body has pinned pieces that end at these offsets, each after a few bytes that the runtime writes. */
+const ENDS = [100, 40 * KIB, 2 * MIB, 4 * MIB];
+const WRITTEN_BYTES = 10;
+const REQUEST = "GET / HTTP/1.1\r\nhost: a\r\n\r\n";
+
+async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
+  const seen = { sentBytes: 0, zeroCopyBytes: 0, sockets: [], ended: 0 };
+  const onSent = (sizeBytes, isZeroCopy) => {
+    seen.sentBytes += sizeBytes;
+    if (isZeroCopy) seen.zeroCopyBytes += sizeBytes;
+  };
+  const answer = async (response) => {
+    response.writeHead(200, { "content-length": BYTES.length });
+    for (const [index, end] of ENDS.entries()) {
+      const start = ENDS[index - 1] ?? 0;
+      await write(response, BYTES.subarray(start, start + WRITTEN_BYTES));
+      const pinned = pin(CHUNK, start + WRITTEN_BYTES, end - 1);
+      await sendPinned(response, pinned, onSent).finally(() => pinned.release());
+    }
+    response.end();
+  };
+  const listener = async ({ socket }, response) => {
+    seen.sockets.push(socket);
+    if (unsentBytesMax > 0) limitSocketBuffer(socket, "unsent", unsentBytesMax);
+    await answer(response).catch(() => socket.destroy());
+    seen.ended += 1;
+  };
+  const server = tls ? createSecureServer(tls, listener) : createServer(listener);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { seen, port: server.address().port, [Symbol.dispose]: () => server.close().closeAllConnections() };
+}
+
+/** Reads one body from each of `count` responses. */
+async function bodiesFrom(socket, count) {
+  const pieces = [];
+  let receivedBytes = 0;
+  const collect = (piece) => {
+    pieces.push(piece);
+    receivedBytes += piece.length;
+  };
+  socket.on("data", collect);
+  const headBytes = () => pieces[0].indexOf("\r\n\r\n") + 4;
+  await until(() => socket.destroyed || (receivedBytes > 0 && receivedBytes >= count * (headBytes() + BYTES.length)));
+  socket.off("data", collect);
+  const [all, responseBytes] = [Buffer.concat(pieces), headBytes() + BYTES.length];
+  expect([all.toString("latin1", 0, 12), all.length]).toEqual(["HTTP/1.1 200", count * responseBytes]);
+  return Array.from({ length: count }, (_, at) => all.subarray(at * responseBytes + headBytes(), (at + 1) * responseBytes));
+}
+
+describe.if(CAN_PIN)("on Linux", () => {
+  test.each([0, 8 * KIB])("bytes stay in order on a reused connection whose unsent bytes are limited to %i", async (limit) => {
+    using server = await served({ unsentBytesMax: limit });
+    const socket = connect(server.port, "127.0.0.1");
+    for (let round = 0; round < 3; round += 1) {
+      socket.write(REQUEST);
+      expect((await bodiesFrom(socket, 1))[0].equals(BYTES)).toBe(true);
+    }
+    expect(server.seen.sentBytes).toBe(3 * (BYTES.length - ENDS.length * WRITTEN_BYTES));
+    expect(server.seen.zeroCopyBytes).toBeGreaterThan(limit === 0 ? server.seen.sentBytes / 2 : 0);
+  });
+
+  test("the responses to pipelined requests do not mix", async () => {
+    using server = await served();
+    const socket = connect(server.port, "127.0.0.1");
+    socket.write(REQUEST.repeat(3));
+    expect((await bodiesFrom(socket, 3)).map((body) => body.equals(BYTES))).toEqual([true, true, true]);
+  });
+
+  test.each(["client", "server"])("a connection that the %s closes ends the transfer, and names no descriptor", async (who) => {
+    using server = await served({ unsentBytesMax: 8 * KIB });
+    const client = connect(server.port, "127.0.0.1").pause();
+    client.on("error", () => {}).write(REQUEST);
+    await until(() => server.seen.zeroCopyBytes > 0);
+    const [socket] = server.seen.sockets;
+    const handle = { _handle: socket._handle };
+    expect([descriptorOf(handle) > 2, server.seen.ended]).toEqual([true, 0]);
+    (who === "client" ? client : socket).destroy();
+    await until(() => server.seen.ended === 1);
+    // Even a handle that is still attached to its socket must not name the descriptor, which may have been reused.
+    expect(descriptorOf(handle)).toBeUndefined();
+    client.destroy();
+  });
+
+  test("only a limited number of responses may pin large chunks, and one that ends makes room", async () => {
+    const [pinning, responses, pinned] = [new PinningResponses(() => () => pinned), [], {}];
+    const server = createServer((_, response) => responses.push(response));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    using _ = { [Symbol.dispose]: () => server.close().closeAllConnections() };
+    const clients = [];
+    for (let count = 1; count <= PINNING_RESPONSES_MAX + 2; count += 1) {
+      clients.push(connect(server.address().port, "127.0.0.1").on("error", () => {}));
+      clients.at(-1).write(REQUEST);
+      await until(() => responses.length === count);
+    }
+    const refused = () => [...responses.keys()].filter((at) => pinning.pinFor(responses[at])(CHUNK, 0, MIB) !== pinned);
+    const lastTwo = [PINNING_RESPONSES_MAX, PINNING_RESPONSES_MAX + 1];
+    expect([refused(), refused()]).toEqual([lastTwo, lastTwo]);
+    expect(pinning.pinFor(responses[0])(CHUNK, 0, MIB - 1)).toBeUndefined();
+    const closed = Promise.all(responses.slice(0, 2).map((response) => once(response, "close")));
+    responses[0].end();
+    clients[1].destroy();
+    await closed;
+    expect(refused()).toEqual([0, 1]);
+  });
+
+  test("with TLS, every byte passes through the runtime", async () => {
+    const [clusterKey, key] = [newTlsKey(), newTlsKey()];
+    const ca = await makeCaCertificate(clusterKey);
+    const cert = await makeServerCertificate({ clusterKey, ca, server: "dn-1", publicKey: createPublicKey(key), serial: "01" });
+    using server = await served({ tls: { cert, key: pemOf(key) } });
+    const read = fetch(`https://127.0.0.1:${server.port}`, { tls: { rejectUnauthorized: false } }).then((got) => got.bytes());
+    expect([BYTES.equals(await read.catch(() => new Uint8Array())), server.seen.zeroCopyBytes]).toEqual([true, 0]);
+  });
+});

@@ -1,0 +1,27 @@
+/** Mistakes in downloads from the page cache. The simulator has none, so unit tests find them. */
+import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
+
+const CACHED_DOWNLOADS = "test/client/cached-downloads.test.ts";
+
+export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/adapters/storage/files/pinned-read.ts", "test/adapters/storage/pinned-read.test.ts", [
+    ["pinned pages are not verified (I10)", "0, sizeBytes)) === checksum", "0, sizeBytes)) !== String(checksum.length)"],
+    ["pinning waits for the disk", ".includes(0) &&", ".includes(2) &&"],
+    ["a file is mapped while it can be truncated", "fcntl(file, F_SETLEASE, F_RDLCK) === 0", "F_SETLEASE > F_RDLCK"],
+    ["the pipes of a damaged chunk stay open", "if (!isIntact) pinned.release();", ""],
+    ["the number of pipes is unlimited", "> PIPES_MAX", "> 2 * PIPES_MAX"],
+  ]),
+  ...disabledGuards("src/adapters/transport/send-pinned.ts", "test/adapters/transport/send-pinned.test.ts", [
+    ["pinned bytes overtake those that the runtime has collected", "FLUSHING_BYTES = 32 * KIB", "FLUSHING_BYTES = KIB"],
+    ["pinned bytes bypass TLS", ' || Reflect.get(socket, "encrypted")', ""],
+    ["any number of stalled readers may pin pages", "size >= PINNING_RESPONSES_MAX", "size >= 2 * PINNING_RESPONSES_MAX"],
+  ]),
+  ...disabledGuards("src/client/chunks/download-window.ts", CACHED_DOWNLOADS, [
+    ["a slow reader keeps its pipes", "after(SLOW_READER_MS, () => this.#unpin())", "after(SLOW_READER_MS, () => {})"],
+    ["a reader that leaves keeps its pipes", "      pinned.release();\n", ""],
+    ["a reclaimed download forgets what it has sent from pipes", "reclaim(): void {\n    this.#unpin();", "reclaim(): void {"],
+  ]),
+  ...disabledGuards("src/client/chunks/download.ts", CACHED_DOWNLOADS, [
+    ["bytes that are copied from the page cache are not verified (I10)", "isRead && checksumOf(bytes) === checksum", "isRead"],
+  ]),
+];
