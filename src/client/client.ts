@@ -104,6 +104,7 @@ import type {
   LockOptions,
   NamesOptions,
   ObjectCopyOptions,
+  ObjectGetOptions,
   ObjectMoveDirectoryOptions,
   ObjectMoveOptions,
   ObjectPutOptions,
@@ -122,7 +123,6 @@ import type {
   FileChunk,
   FileClient,
   FileVersion,
-  GetOptions,
   HeadOptions,
   ListOptions,
   OperationOptions,
@@ -278,7 +278,7 @@ export class Client implements FileClient {
     );
   }
 
-  async get(path: string, options: GetOptions = {}): Promise<FoundFile> {
+  async get(path: string, options: ObjectGetOptions = {}): Promise<FoundFile> {
     return await runTraced(this.#ports, "get", path, (ports) => get(ports, checkedName(path), this.#with(options)));
   }
 

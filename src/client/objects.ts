@@ -1,6 +1,14 @@
 /** What the S3 gateway needs of a client besides types.ts. These types are not part of the npm package. */
 import type { SetLeftOut, Version } from "../core/wire/messages.ts";
-import type { ChangeOptions, CopyOptions, MoveDirectoryOptions, MoveOptions, PutOptions, RemoveOptions } from "./types.ts";
+import type {
+  ChangeOptions,
+  CopyOptions,
+  GetOptions,
+  MoveDirectoryOptions,
+  MoveOptions,
+  PutOptions,
+  RemoveOptions,
+} from "./types.ts";
 
 /** Everything that a caller may say about a version besides its content. */
 export interface ObjectAttributes {
@@ -45,6 +53,11 @@ export interface ObjectPutOptions extends PutOptions, ImportedOptions {
   readonly replaces?: boolean;
   /** The put only appends to an open file, so the history drops its version first (P49). Needs `replacingVersions`. */
   readonly unclosed?: boolean;
+}
+
+export interface ObjectGetOptions extends GetOptions {
+  /** Inline bytes are fetched only when the body is read, as chunks are. For callers that will probably not read it. */
+  readonly defersContent?: boolean;
 }
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {

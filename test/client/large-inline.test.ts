@@ -1,5 +1,5 @@
 /** From store level 6 on, a store with one DataNode keeps content of up to 255 KiB inline. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { Content, PutOptions } from "../../src/client/types.ts";
 import { once } from "../../src/core/base/bytes.ts";
 import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
@@ -85,4 +85,15 @@ test("such a file can be copied and patched", async () => {
   await cluster.until(client.patch("/b", [{ offset: 5, bytes: Buffer.from("edit") }]));
   const expected = Buffer.from(LARGEST).fill("edit", 5, 9);
   expect(expected.equals((await cluster.until(client.read("/b"))).bytes)).toBe(true);
+});
+
+test("a get that defers its content loads it only when the body is read", async () => {
+  const { cluster, client } = await store();
+  await cluster.until(client.put("/a", LARGEST));
+  using loaded = spyOn(cluster.member(1).store, "content");
+  const found = await cluster.until(client.get("/a", { defersContent: true, range: { start: 5, end: 9 } }));
+  expect(loaded).not.toHaveBeenCalled();
+  await cluster.until(client.put("/a", Buffer.from("newer")));
+  expect(String(Buffer.concat(await cluster.until(Array.fromAsync(found.body))))).toBe("photo");
+  expect(loaded).toHaveBeenCalled();
 });

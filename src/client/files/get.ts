@@ -8,7 +8,8 @@ import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
-import type { GetOptions, GetResult, ReadOptions, ReadResult } from "../types.ts";
+import type { ObjectGetOptions } from "../objects.ts";
+import type { GetResult, ReadOptions, ReadResult } from "../types.ts";
 import { ageOf, inlineContent, type ReadPorts, readEventual, readStrong, versionIn } from "./read.ts";
 import { isInArchive, whereKept } from "./versions.ts";
 
@@ -35,13 +36,13 @@ export interface FoundFile extends GetResult {
  * @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE, BAD_USAGE (a range outside the content), CORRUPT. During iteration also
  * CONFLICT
  */
-export async function get(ports: GetPorts, path: Path, options: GetOptions): Promise<FoundFile> {
+export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
   const isOnlyVersion = register === path && read.head?.history.length === 0 && archivedCount(read.head) === 0;
   const fields = { path, version, register, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read) };
   const withRange = (wanted: ByteRange | undefined): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
-    if (bytes === undefined) {
+    if (!isInline(version)) {
       const body = <Pinned extends PinnedBytes>(passing: boolean, pin?: PinChunk<Pinned>) =>
         chunked(ports, register, version, { range, passing, pin, isWanted: Boolean(options.version) });
       return {
@@ -52,7 +53,7 @@ export async function get(ports: GetPorts, path: Path, options: GetOptions): Pro
         withRange,
       };
     }
-    const body = once(range === undefined ? bytes : bytes.subarray(range.start, range.end + 1));
+    const body = inlineBody(async () => bytes ?? (await readOnce(ports, path, { version: version.version })).bytes, range);
     return { ...fields, body, passingBody: body, pinnedBody: () => body, withRange };
   };
   return withRange(options.range);
@@ -76,8 +77,8 @@ async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Prom
   return { ...fields, bytes };
 }
 
-/** The requested version, and the register that holds it. `bytes`: its inline bytes, or undefined if they are in chunks. */
-export async function find(ports: GetPorts, path: Path, options: ReadOptions) {
+/** The requested version, and the register that holds it. `bytes`: its inline bytes, if it has any and they are wanted. */
+export async function find(ports: GetPorts, path: Path, options: ObjectGetOptions) {
   const { version: number = 0 } = options;
   return await whereKept(path, number, async (register, version) => {
     const found = await findIn(ports, register, { ...options, version });
@@ -85,15 +86,20 @@ export async function find(ports: GetPorts, path: Path, options: ReadOptions) {
   });
 }
 
-async function findIn(ports: GetPorts, path: Path, { version: number = 0, consistency, timeoutMs }: ReadOptions) {
-  const request = { path, version: number, want: "content", budgetMs: timeoutMs ?? ports.holder.budgetMs } as const;
+function requestOf({ holder }: GetPorts, path: Path, { version = 0, timeoutMs, defersContent }: ObjectGetOptions) {
+  return { path, version, want: defersContent ? "head" : "content", budgetMs: timeoutMs ?? holder.budgetMs } as const;
+}
+
+async function findIn(ports: GetPorts, path: Path, options: ObjectGetOptions) {
+  const { version: number = 0, consistency, defersContent } = options;
+  const request = requestOf(ports, path, options);
   let eventual = consistency === "eventual";
   for (let tries = 1; ; tries += 1) {
     const guarantee = eventual ? "eventual" : "linearizable";
     const read = await (eventual ? readEventual(ports, request) : readStrong(ports, request));
     const { version } = versionIn(read, path, number);
     const found = { read, version, guarantee, register: path } as const;
-    if (!isInline(version)) return { ...found, bytes: undefined };
+    if (defersContent || !isInline(version)) return { ...found, bytes: undefined };
     try {
       return { ...found, bytes: await inlineContent(ports, request, read, version) };
     } catch (error) {
@@ -156,6 +162,7 @@ export function rangeWithin(path: Path, { sizeBytes }: Pick<Version, "sizeBytes"
   return { start, end: Math.min(end, sizeBytes - 1) };
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined> {
-  if (bytes.length > 0) yield bytes;
+async function* inlineBody(read: () => Promise<Uint8Array>, range: ByteRange | undefined): AsyncGenerator<Uint8Array, undefined> {
+  const bytes = await read();
+  if (bytes.length > 0) yield range === undefined ? bytes : bytes.subarray(range.start, range.end + 1);
 }

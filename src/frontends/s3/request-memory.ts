@@ -31,6 +31,8 @@ export interface RequestConnection {
 export interface Reservation {
   /** Reserves more. Calls must not overlap. @throws QdfsError OVERLOADED, which S3 clients see as SlowDown */
   add(sizeBytes: number): Promise<void>;
+  /** Gives back what it holds beyond `sizeBytes`. */
+  shrinkTo(sizeBytes: number): void;
   /** Gives everything back, and ends a wait. It may be called more than once. */
   release(): void;
 }
@@ -97,7 +99,12 @@ export class RequestMemory {
       if (isReleased) release();
       else if (connection !== undefined && heldBytes > 0) this.#holders.set(connection, release);
     };
-    return { add, release };
+    const shrinkTo = (sizeBytes: number): void => {
+      const spareBytes = Math.max(0, heldBytes - sizeBytes);
+      heldBytes -= spareBytes;
+      this.#bytes.give(spareBytes);
+    };
+    return { add, shrinkTo, release };
   }
 
   /** Returns undefined if the queue is full. */

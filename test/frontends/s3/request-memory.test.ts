@@ -40,6 +40,21 @@ test("a request whose client leaves keeps no memory, whether it was waiting or h
   expect(memory.usedBytes).toBe(0);
 });
 
+test("what a request no longer needs goes to those that wait, and is not given back twice", async () => {
+  const { runtime } = testCluster();
+  const memory = new RequestMemory(MIB);
+  const [first, second, third] = [1, 2, 3].map(() => memory.reserve(runtime.timers));
+  for (const { add } of [first, second]) await add(MIB / 2);
+  const waiting = third.add(MIB / 4);
+  first.shrinkTo(MIB / 4);
+  await waiting;
+  second.shrinkTo(MIB);
+  expect(memory.usedBytes).toBe(MIB);
+  for (const { release } of [first, second, third]) release();
+  first.shrinkTo(0);
+  expect(memory.usedBytes).toBe(0);
+});
+
 test("with the smallest budget, 1,000 listings wait for their turn", async () => {
   const { runtime } = testCluster();
   const memory = new RequestMemory(26 * MIB);

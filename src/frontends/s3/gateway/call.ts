@@ -16,6 +16,7 @@ import { invalidValue } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
 import { isTrue } from "../../s3-protocol/values.ts";
 import type { RequestRecord } from "../log/request-record.ts";
+import type { Reservation } from "../request-memory.ts";
 import type { EventSources } from "../webhooks/event-sources.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import type { Listeners } from "./listeners.ts";
@@ -42,6 +43,8 @@ export interface Call extends ClusterAccess {
   currentAuthorizer(): Promise<Authorizer>;
   /** For the access log and the audit log. Undefined: nothing is logged. */
   readonly record?: RequestRecord | undefined;
+  /** The memory that this request has reserved. */
+  readonly memory?: Reservation | undefined;
   readonly listeners: Listeners;
   readonly owners: Owners;
   readonly views: Views;

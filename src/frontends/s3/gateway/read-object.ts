@@ -12,6 +12,7 @@ import { sourceOf } from "../webhooks/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
+import { downloadNeedOf } from "./memory-needs.ts";
 import { versionHeaders } from "./versioning.ts";
 import { missing, openVersion } from "./versions.ts";
 
@@ -56,6 +57,7 @@ export async function getObject(call: Call): Promise<S3Response> {
       call.buckets.settings(target.bucket),
       openVersion(call, target, consistency(call)),
     ]);
+    call.memory?.shrinkTo(downloadNeedOf(found.version));
     const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);

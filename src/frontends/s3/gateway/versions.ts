@@ -49,8 +49,9 @@ export async function openVersion(
   options: Pick<ReadOptions, "consistency"> = {},
 ): Promise<FoundFile> {
   if (target.atMs !== undefined) return await openPast(call, target, target.atMs);
+  const defersContent = call.request.method === "HEAD";
   const open = async (version?: number): Promise<FoundFile> => {
-    const found = await call.client.get(nameOf(target), { ...options, version });
+    const found = await call.client.get(nameOf(target), { ...options, version, defersContent });
     call.authorizer.requireJudged(target, found.version);
     return found;
   };
