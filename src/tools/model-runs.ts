@@ -265,6 +265,7 @@ const STRIPES: ModelRuns = {
     weakWriter("checked-at-other-holders", "P58", "stepResting", "startMoving"),
     // P68
     weakWriter("fingerprints-not-compared", "P58"),
+    weakWriter("stripe-never-scrubbed", "P58"),
     weakWriter("checked-with-k-fingerprints", "P58"),
     weakWriter("fingerprint-outlasts-its-shard", "P58", "stepReplacing"),
   ],

@@ -17,13 +17,16 @@ module stripes {
 
   /// `since` maps each replica of every set to the number of the configuration in which it joined (P15).
   type ClusterMap = { number: int, since: Node -> int, joining: Set[Node], wish: Holders }
-  type Step = Idle | Code | DropCopy | Move | TakeOver | Record | RecordChecked | Check | Confirm | Restore
+  type Step = Idle | Code | DropCopy | Move | TakeOver | Record | RecordChecked | Check | Confirm | ConfirmParity | Restore
   /// `hasCompared` is set once the other replicas have said how they store the chunk.
   /// `sawWrong` is set if a holder has vouched with the fingerprint of wrong bytes.
   type Attempt =
     { step: Step, asked: Holders, digest: Digest, vouched: Set[Place], hasCompared: bool, sawWrong: bool, isVoid: bool }
   /// `wasVerified` exists only for an invariant: this row has had a copy, or a stripe that was not marked as unchecked.
-  type Replica = { row: bool, copy: bool, stripe: Holders, digest: Digest, unchecked: bool, wasVerified: bool, attempt: Attempt }
+  /// `awaitsScrub` is set while only the fingerprints of the stripe have been checked. The scrub may begin at any time.
+  type Replica = {
+    row: bool, copy: bool, stripe: Holders, digest: Digest, unchecked: bool, awaitsScrub: bool, wasVerified: bool, attempt: Attempt
+  }
   /// A shard that its holder wants to delete. `waits` has the replicas that have not yet answered that they do not need it.
   type Doom = { shard: Shard, number: int, waits: Set[Node] }
 
@@ -58,7 +61,7 @@ module stripes {
   pure val IDLE: Attempt =
     { step: Idle, asked: NONE, digest: OWN, vouched: Set(), hasCompared: false, sawWrong: false, isVoid: false }
   pure val EMPTY: Replica =
-    { row: false, copy: false, stripe: NONE, digest: OWN, unchecked: false, wasVerified: false, attempt: IDLE }
+    { row: false, copy: false, stripe: NONE, digest: OWN, unchecked: false, awaitsScrub: false, wasVerified: false, attempt: IDLE }
   pure val COPY = { ...EMPTY, row: true, copy: true, wasVerified: true }
 
   val newest = s.maps[s.maps.length() - 1]
@@ -161,7 +164,7 @@ module stripes {
     if (not(at(r).row) or wish == NONE) Idle
     else if (at(r).stripe == NONE) (if (mayCode) Code else Idle)
     else if (at(r).stripe != wish) Move
-    else if (at(r).unchecked) Check
+    else if (at(r).unchecked or (at(r).awaitsScrub and not(breaks("stripe-never-scrubbed")))) Check
     else if (at(r).copy) DropCopy
     else Idle
   }
@@ -210,7 +213,7 @@ module stripes {
 
   def mayFinish(a: Attempt): bool =
     if (a.step == Check or (a.step == Code and s.hasWriter)) a.hasCompared and a.vouched == a.asked.keys()
-    else if (a.step == Confirm or a.step == Restore) true
+    else if (a.step == Confirm or a.step == ConfirmParity or a.step == Restore) true
     else if (a.step == TakeOver) a.vouched.size() >= K
     else if (a.step == Record and breaks("writer-stripe-recorded-unvouched")) true
     else if (a.step == Record and breaks("recorded-with-k-vouches")) a.vouched.size() >= K
@@ -230,7 +233,7 @@ module stripes {
     val unchecked = a.digest != OWN and a.step != RecordChecked and not(a.step == TakeOver and breaks("checked-by-take-over"))
     val wasVerified = at(r).wasVerified or not(unchecked)
     val recorded = { ...EMPTY, row: true, stripe: a.asked, digest: a.digest, unchecked: unchecked, wasVerified: wasVerified }
-    val checked = { ...ended, unchecked: false, wasVerified: true }
+    val checked = { ...ended, unchecked: false, awaitsScrub: false, wasVerified: true }
     val isRight = named(r).intersect(s.wrong) == Set() or breaks("parity-never-checked")
     val restored = if (a.step == Check) "wrong parity found" else "writer's stripe given up"
     s' =
@@ -239,7 +242,8 @@ module stripes {
       else if (a.step == Record) having(r, recorded).noting("recorded")
       else if (a.step == RecordChecked and a.sawWrong and not(breaks("fingerprints-not-compared")))
         having(r, ended).noting("wrong parity refused")
-      else if (a.step == RecordChecked) having(r, recorded).noting("recorded as checked")
+      else if (a.step == RecordChecked) having(r, { ...recorded, awaitsScrub: true }).noting("recorded as checked")
+      else if (a.step == ConfirmParity) having(r, { ...checked, awaitsScrub: true }).noting("result taken")
       else if (a.step == Confirm) having(r, checked).noting("result taken")
       else if (a.step == Check and isRight) having(r, checked).noting("checked")
       else if (a.step == Check or a.step == Restore) (if (canRead(r)) having(r, COPY).noting(restored) else having(r, ended))
@@ -297,12 +301,16 @@ module stripes {
     nondet r = comparing(Check).oneOf()
     val others = othersWithRows(r)
     val differs = others.exists(o => at(o).digest != at(r).digest) and not(breaks("two-stripes-stay"))
-    val hasResult = others.exists(o => and {
+    val results = others.filter(o => and {
       at(o).digest == at(r).digest,
       not(at(o).unchecked),
       at(o).stripe == at(r).stripe or breaks("checked-at-other-holders")
     })
-    val after = if (differs) Restore else if (hasResult) Confirm else Check
+    val after =
+      if (differs) Restore
+      else if (results.exists(o => not(at(o).awaitsScrub))) Confirm
+      else if (results != Set() and at(r).unchecked) ConfirmParity
+      else Check
     s' = having(r, { ...at(r), attempt: { ...at(r).attempt, step: after, hasCompared: true } })
   }
 
@@ -311,7 +319,7 @@ module stripes {
     nondet r = comparing(Code).oneOf()
     val told = othersWithRows(r).filter(o => at(o).digest != OWN and not(breaks("coded-beside-a-writers-stripe")))
     val t = having(r, { ...at(r), attempt: if (told == Set()) { ...at(r).attempt, hasCompared: true } else IDLE })
-    s' = { ...t, replicas: told.intersect(idle).fold(t.replicas, (rs, o) => rs.set(o, { ...at(o), unchecked: true })) }
+    s' = { ...t, replicas: told.intersect(idle).fold(t.replicas, (rs, o) => rs.set(o, { ...at(o), unchecked: true, awaitsScrub: false })) }
   }
 
   // ------------------------------------------------------------------------------------------------------- holders
