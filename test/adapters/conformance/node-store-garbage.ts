@@ -50,7 +50,12 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
 
     test("a stripe stands in for a copy, needs a row, and goes with the last one (P40)", () =>
       using(async ({ store, reopen }) => {
-        const stripe = { ...encodeStripe(new Uint8Array(3_000_000), { k: 2, m: 1 }).stripe, unchecked: false, chunkDigest: "" };
+        const stripe = {
+          ...encodeStripe(new Uint8Array(3_000_000), { k: 2, m: 1 }).stripe,
+          unchecked: false,
+          chunkDigest: "",
+          parityChecked: false,
+        };
         const row = (chunk: string, owner: string) => ({ chunk, owner, sizeBytes: stripe.sizeBytes, checksum: stripe.checksum });
         const recorded = (chunk: string, hasCopy: boolean) => ({ chunk, stripe, hasCopy, recordedAtMs: 5 });
         const copies = (one: NodeStore) => Math.floor(one.usage().bytes / stripe.sizeBytes);

@@ -24,7 +24,13 @@ const OTHER = "0123456789abcdef-12";
 const BYTES = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251));
 const SUM = checksumOf(BYTES);
 const CODED = "0123456789abcdef-77";
-const STRIPE = { ...encodeStripe(BYTES, { k: 2, m: 1 }).stripe, holders: [3, 0, 1], unchecked: false, chunkDigest: "" };
+const STRIPE = {
+  ...encodeStripe(BYTES, { k: 2, m: 1 }).stripe,
+  holders: [3, 0, 1],
+  unchecked: false,
+  chunkDigest: "",
+  parityChecked: false,
+};
 
 class Shelf implements BulkHandler {
   readonly chunks = new Map<string, { bytes: Buffer; owner: string }>();
