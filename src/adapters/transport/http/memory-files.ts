@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { closeSync, ftruncateSync } from "node:fs";
 import type { BufferSource } from "../../../core/base/memory/buffer-pool.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
-import { tryLoadLibc } from "../../runtime/libc.ts";
+import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 
 /** Larger bodies are not passed through shared memory, because handling one at once would block the event loop for too long. */
 export const SHARED_BODY_BYTES_MAX = 8 * MIB;
@@ -26,13 +26,13 @@ export interface MemoryFile {
   isSpoiled: boolean;
 }
 
-/** Returns the descriptor of a new memfd, or -1. */
-let createMemfd: ((name: string) => number) | undefined;
+const [MFD_CLOEXEC, FALLOC_KEEP_SIZE, FALLOC_PUNCH_HOLE] = [1, 1, 2];
+const CALLS = ["fallocate", "memfd_create"] as const;
+let loaded: { readonly libc: LibcCalls<(typeof CALLS)[number]> | undefined } | undefined;
 
-function loadCreateMemfd(): (name: string) => number {
-  const MFD_CLOEXEC = 1;
-  const libc = tryLoadLibc(["memfd_create"]);
-  return (name) => libc?.memfd_create(Buffer.from(`${name}\0`), MFD_CLOEXEC) ?? -1;
+function calls(): LibcCalls<(typeof CALLS)[number]> | undefined {
+  loaded ??= { libc: tryLoadLibc(CALLS) };
+  return loaded.libc;
 }
 
 /** What /proc shows as the target of a descriptor of the file. */
@@ -42,10 +42,15 @@ export function linkOfMemoryFile(secret: string): string {
 
 /** An empty file, or undefined if the system does not provide one. */
 export function createMemoryFile(capacityBytes: number): MemoryFile | undefined {
-  createMemfd ??= loadCreateMemfd();
   const secret = randomUUID();
-  const descriptor = createMemfd(`qdfs-${secret}`);
+  const descriptor = calls()?.memfd_create(Buffer.from(`qdfs-${secret}\0`), MFD_CLOEXEC) ?? -1;
   return descriptor < 0 ? undefined : { descriptor, secret, capacityBytes, readers: 0, isSpoiled: false };
+}
+
+/** `isUnused`: nobody needs the bytes any more. They are then freed at once, although DataNodes may keep the file mapped. */
+export function closeMemoryFile({ descriptor, capacityBytes }: MemoryFile, isUnused: boolean): void {
+  if (isUnused) calls()?.fallocate(descriptor, FALLOC_KEEP_SIZE | FALLOC_PUNCH_HOLE, 0, capacityBytes);
+  closeSync(descriptor);
 }
 
 /** Buffers that are mappings of memory files. A mapping ends when its buffer is freed or collected. */
@@ -77,11 +82,11 @@ class MappedBuffers implements BufferSource {
     return file === undefined || (file.readers === 0 && !file.isSpoiled);
   }
 
-  release(buffer: ArrayBufferLike): void {
+  release(buffer: ArrayBufferLike, isUnused: boolean): void {
     const file = this.#files.get(buffer);
     if (file === undefined) return;
     this.#files.delete(buffer);
-    closeSync(file.descriptor);
+    closeMemoryFile(file, isUnused);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * A DataNode's side of shared bodies (shared-bodies.ts): it maps the memory file that a request names. Clients reuse their files,
- * and mapping the pages again would cost half as much as copying them, so a mapping stays for a moment after its last use.
+ * and mapping the pages again would cost half as much as copying them, so a mapping stays for a few seconds after its last use.
  */
 import { closeSync, constants, openSync, readlinkSync } from "node:fs";
 import { QdfsError } from "../../../core/base/errors.ts";
@@ -9,8 +9,8 @@ import { realTimers } from "../../runtime/runtime.ts";
 import { linkOfMemoryFile, SHARED_BODY_BYTES_MAX } from "./memory-files.ts";
 import { SHARED_HEADER } from "./shared-bodies.ts";
 
-/** A mapping keeps the client's memory alive, so it ends when it has not been used for between one and two such periods. */
-const SWEEP_MS = 500;
+/** A mapping can keep a client's memory alive, so it ends when it has not been used for between one and two such periods. */
+const SWEEP_MS = 3_000;
 /** Further mappings end right after their use. */
 const KEPT_MAPPINGS_MAX = 256;
 

@@ -18,8 +18,11 @@ export interface BufferSource {
   allocate(capacityBytes: number): ArrayBuffer | undefined;
   /** False if somebody else may still read the buffer, so that its bytes must not change. */
   isReusable(buffer: ArrayBuffer): boolean;
-  /** Must be called when a buffer leaves its pool for good. The buffer stays readable. Buffers of the heap are ignored. */
-  release(buffer: ArrayBufferLike): void;
+  /**
+   * Must be called when a buffer leaves its pool for good. It keeps its bytes unless it `isUnused`. Buffers of the heap are
+   * ignored.
+   */
+  release(buffer: ArrayBufferLike, isUnused: boolean): void;
 }
 
 /** The maximum number of pooled buffers. It is small because `take` searches them linearly. */
@@ -57,7 +60,7 @@ export class BufferPool {
   give({ buffer }: Uint8Array): void {
     if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== capacityFor(buffer.byteLength)) return;
     if (this.source?.isReusable(buffer) === false) {
-      this.source.release(buffer);
+      this.source.release(buffer, false);
       return;
     }
     this.#free.push(buffer);
@@ -65,14 +68,14 @@ export class BufferPool {
     while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1)) {
       const oldest = new Uint8Array(this.#free.shift() ?? new ArrayBuffer(0));
       this.#keptBytes -= oldest.length;
-      this.abandon(oldest);
+      this.source?.release(oldest.buffer, true);
       if (oldest.length > GARBAGE_BYTES_MAX) freeBytes(oldest);
     }
   }
 
   /** Leaves a buffer to the garbage collector, because it may still be read. */
   abandon({ buffer }: Uint8Array): void {
-    this.source?.release(buffer);
+    this.source?.release(buffer, false);
   }
 
   /** Frees the oldest idle buffers at once, without waiting for a garbage collection, until at most this much is left. */
@@ -81,7 +84,7 @@ export class BufferPool {
       const buffer = this.#free.shift();
       if (buffer === undefined) return;
       this.#keptBytes -= buffer.byteLength;
-      this.source?.release(buffer);
+      this.source?.release(buffer, true);
       freeBytes(new Uint8Array(buffer));
     }
   }

@@ -17,6 +17,7 @@ import { checksumOf } from "../../../../src/core/base/checksum.ts";
 import { BufferPool, newBytes } from "../../../../src/core/base/memory/buffer-pool.ts";
 import { CHUNK_BYTES_MAX, MIB } from "../../../../src/core/limits.ts";
 import type { BulkHandler } from "../../../../src/core/ports.ts";
+import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
@@ -188,7 +189,18 @@ describe.if(process.platform === "linux")("mapped buffers", () => {
     pool.give(body);
     pool.clear();
     expect(node.openFiles()).toBe(0);
-    await until(() => !isMapped(secret), "the DataNode has ended its mapping");
+    if (LONG) await until(() => !isMapped(secret), "the DataNode has ended its mapping");
+  });
+
+  test("free their memory when they leave the pool, also for a DataNode that has them mapped, unless they may still be read", () => {
+    const holdsBytesAfter = (leave) => {
+      const { pool, body } = pooled();
+      const mapped = Bun.mmap(`/proc/self/fd/${mappedBuffers.fileOf(body).descriptor}`);
+      leave(pool, body);
+      return mapped.some(Boolean);
+    };
+    const shrink = (pool, body) => [pool.give(body), pool.clear()];
+    expect([holdsBytesAfter(shrink), holdsBytesAfter((pool, body) => pool.abandon(body))]).toEqual([false, true]);
   });
 
   test("are not reused after a failed request, because its DataNode may still read them", async () => {
