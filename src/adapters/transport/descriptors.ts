@@ -1,7 +1,7 @@
 /** The file descriptors of this process, and the TCP connections behind them. Linux only. */
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
-import { type LibcCalls, loadLibc } from "../runtime/libc.ts";
+import { type LibcCalls, loadLibc, tryLoadLibc } from "../runtime/libc.ts";
 
 export interface AcceptedSocket {
   /** The peer's address. */
@@ -21,6 +21,9 @@ const TCP_INFO = [6, 11] as const;
 const TCP_NOTSENT_LOWAT = [6, 25] as const;
 /** The position of `tcpi_last_data_sent` in `struct tcp_info`, in words of 32 bits. */
 const LAST_DATA_SENT = 11;
+/** The position of `tcpi_bytes_acked`, which takes two words. */
+const BYTES_ACKED = 30;
+const SIOCOUTQ = 0x5411;
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
 
@@ -52,7 +55,7 @@ function openDescriptors(limit: number): Iterable<number> {
   }
 }
 
-const SOCKET_CALLS = ["getsockname", "getpeername", "getsockopt", "setsockopt", "shutdown"] as const;
+const SOCKET_CALLS = ["getsockname", "getpeername", "getsockopt", "setsockopt", "ioctl", "shutdown"] as const;
 
 let libc: LibcCalls<(typeof SOCKET_CALLS)[number]> | undefined;
 
@@ -100,6 +103,24 @@ export function unlimitSocketBuffer(socket: object, buffer: "unsent" | "received
 export function sinceLastSentMs(socket: object): number | undefined {
   const info = new Uint32Array(LAST_DATA_SENT + 1);
   return socketOption("get", socket, TCP_INFO, info) ? info[LAST_DATA_SENT] : undefined;
+}
+
+export interface SendQueue {
+  /** How many bytes the peer has acknowledged since the connection began. */
+  readonly acknowledgedBytes: number;
+  /** The bytes that the kernel still holds. The last few may have been acknowledged meanwhile. */
+  readonly queuedBytes: number;
+}
+
+/** Undefined once the socket is closed, or if the kernel does not tell. */
+export function sendQueueOf(socket: object): SendQueue | undefined {
+  const descriptor = descriptorOf(socket);
+  const [queued, info] = [new Uint32Array(1), new Uint32Array(BYTES_ACKED + 2)];
+  libc ??= tryLoadLibc(SOCKET_CALLS);
+  if (descriptor === undefined || libc?.ioctl(descriptor, SIOCOUTQ, queued) !== 0) return undefined;
+  if (!socketOption("get", socket, TCP_INFO, info)) return undefined;
+  const [low = 0, high = 0] = info.subarray(BYTES_ACKED);
+  return { acknowledgedBytes: high * 2 ** 32 + low, queuedBytes: queued[0] ?? 0 };
 }
 
 /** The connections that others have made to this port. Throws if the C library cannot be called. */

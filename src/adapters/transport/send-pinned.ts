@@ -4,8 +4,8 @@
  */
 import type { ServerResponse } from "node:http";
 import { KIB, MIB } from "../../core/limits.ts";
-import type { PinChunk, PinnedBytes } from "../../core/ports.ts";
-import { descriptorOf } from "./descriptors.ts";
+import type { PinChunk, PinnedBytes, Timers } from "../../core/ports.ts";
+import { descriptorOf, sendQueueOf } from "./descriptors.ts";
 
 /** The runtime collects smaller writes, and calls back before it has passed them to the kernel. */
 const FLUSHING_BYTES = 32 * KIB;
@@ -13,15 +13,27 @@ const FLUSHING_BYTES = 32 * KIB;
 const COPIED_BYTES_MAX = MIB;
 /**
  * The kernel cannot evict pages while a socket has not sent them, and a few bytes hold a whole huge page. So only this many
- * responses at a time may use pinned bytes, or stalled readers could fill the memory.
+ * connections at a time may hold pinned bytes, or stalled readers could fill the memory.
  */
-export const PINNING_RESPONSES_MAX = 32;
+export const PINNING_CONNECTIONS_MAX = 32;
+const POLL_MS_MAX = 1000;
 
-/** Decides which responses may pin chunks. */
+/** A connection whose pipes or socket may hold pinned bytes. */
+interface Slot {
+  /** The last bytes that were pinned for it. */
+  readonly pinned: PinnedBytes;
+  /** A position in the connection's stream that lies behind them. It is set once they have left the pipes. */
+  endByte?: number;
+}
+
+/**
+ * Decides which responses may pin chunks. A connection keeps its slot until the peer has acknowledged the pinned bytes, which can
+ * be long before or after the end of the response. The kernel is asked about that only when a slot is needed.
+ */
 export class PinningResponses {
   readonly #load: () => PinChunk | undefined;
   #pin: PinChunk | "not loaded" | undefined = "not loaded";
-  readonly #responses = new Set<ServerResponse>();
+  readonly #slots = new Map<object, Slot>();
 
   /** `load` is called when the first chunk is to be pinned. */
   constructor(load: () => PinChunk | undefined) {
@@ -30,14 +42,39 @@ export class PinningResponses {
 
   pinFor(response: ServerResponse): PinChunk {
     return (chunk, start, end) => {
-      const isKnown = this.#responses.has(response);
-      const isRefused = !isKnown && this.#responses.size >= PINNING_RESPONSES_MAX;
-      if (end - start < COPIED_BYTES_MAX || isRefused || plainDescriptorOf(response) === undefined) return undefined;
+      const { socket } = response;
+      if (end - start < COPIED_BYTES_MAX || socket === null || plainDescriptorOf(response) === undefined) return undefined;
+      if (!this.#slots.has(socket) && !this.#hasRoom()) return undefined;
       if (this.#pin === "not loaded") this.#pin = this.#load();
       const pinned = this.#pin?.(chunk, start, end);
-      if (pinned !== undefined && !isKnown) this.#responses.add(response.once("close", () => this.#responses.delete(response)));
+      if (pinned !== undefined) this.#slots.set(socket, { pinned });
       return pinned;
     };
+  }
+
+  /**
+   * Call this before the end of a response. If that will close the connection, it waits until the pinned bytes have left. The
+   * kernel would keep them for minutes in a closed socket, where they cannot be counted.
+   */
+  async beforeEnd({ socket, req }: ServerResponse, timers: Timers): Promise<void> {
+    if (socket === null || (req.httpVersion !== "1.0" && !/close/i.test(req.headers.connection ?? ""))) return;
+    for (let pauseMs = 1; this.#holdsPages(socket); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX))
+      await new Promise<void>((resolve) => timers.after(pauseMs, resolve));
+  }
+
+  #hasRoom(): boolean {
+    if (this.#slots.size < PINNING_CONNECTIONS_MAX) return true;
+    for (const socket of this.#slots.keys()) if (!this.#holdsPages(socket)) this.#slots.delete(socket);
+    return this.#slots.size < PINNING_CONNECTIONS_MAX;
+  }
+
+  #holdsPages(socket: object): boolean {
+    const slot = this.#slots.get(socket);
+    const queue = slot && sendQueueOf(socket);
+    if (slot === undefined || queue === undefined) return false;
+    if (slot.pinned.leftBytes > 0) return true;
+    slot.endByte ??= queue.acknowledgedBytes + queue.queuedBytes;
+    return queue.queuedBytes > 0 && queue.acknowledgedBytes < slot.endByte;
   }
 }
 

@@ -1,9 +1,8 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { chunkPinner } from "../../adapters/storage/files/pinned-read.ts";
 import { traffic } from "../../adapters/telemetry/traffic.ts";
-import { PinningResponses, sendPinned, write } from "../../adapters/transport/send-pinned.ts";
+import { type PinningResponses, sendPinned, write } from "../../adapters/transport/send-pinned.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
@@ -20,9 +19,6 @@ const LINGER_MS = 120_000;
 /** A body up to this size that comes in one piece is sent in the same call as its headers. */
 const SMALL_BODY_BYTES = 64 * 1024;
 
-/** All downloads of this process share its limits. */
-const pinning = new PinningResponses(chunkPinner);
-
 interface RequestEvents {
   /** Called before the body is read. */
   readonly begin: () => void;
@@ -36,6 +32,7 @@ interface RequestEvents {
 export async function respond(
   gateway: Gateway,
   meter: RequestMeter,
+  pinning: PinningResponses,
   { timers, clock, tracer }: Runtime,
   request: IncomingMessage,
   response: ServerResponse,
@@ -57,6 +54,7 @@ export async function respond(
   const memory = requestMemory().reserve(timers, socket);
   response.once("close", memory.release);
   const pin = pinning.pinFor(response);
+  const beforeEnd = (): Promise<void> => pinning.beforeEnd(response, timers);
   const startMs = clock.monotonicMs();
   const answer = await traceRequest(tracer, method, traceparent?.toString(), () =>
     gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, pin, ...peer }),
@@ -81,7 +79,7 @@ export async function respond(
   }
   if (record !== undefined && typeof answer.body === "object") {
     try {
-      await send(response, socket, meter, answer, record);
+      await send(response, socket, meter, answer, beforeEnd, record);
     } finally {
       if (record.sentBytes < Number(answer.headers["content-length"])) record.error = "IncompleteResponse";
       gateway.requestLog?.write(record, startMs);
@@ -92,7 +90,7 @@ export async function respond(
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
     response.end();
-  } else await send(response, socket, meter, answer);
+  } else await send(response, socket, meter, answer, beforeEnd);
 }
 
 function peerOf({ socket }: IncomingMessage): Pick<IncomingRequest, "address" | "tlsVersion"> {
@@ -158,6 +156,7 @@ async function send(
   socket: RequestSocket,
   meter: RequestMeter,
   { body, headers }: Answer,
+  beforeEnd: () => Promise<void>,
   record?: RequestRecord,
 ): Promise<void> {
   if (body === undefined || typeof body === "string") {
@@ -185,7 +184,9 @@ async function send(
   }
   socket.liftLimits();
   socket.setWriting(true);
-  if (!response.writableEnded) response.end();
+  if (response.writableEnded) return;
+  await beforeEnd();
+  response.end();
 }
 
 /**

@@ -8,6 +8,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { localChunkFiles } from "../../adapters/storage/datanode/local-chunk-files.ts";
 import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/files/access-log-file.ts";
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
+import { chunkPinner } from "../../adapters/storage/files/pinned-read.ts";
 import { residentReader } from "../../adapters/storage/files/resident-read.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
 import { volumeOf } from "../../adapters/storage/files/volume.ts";
@@ -20,6 +21,7 @@ import {
   watchCertificate,
 } from "../../adapters/transport/certificate-files.ts";
 import { ConnectionGuard } from "../../adapters/transport/connection-guard.ts";
+import { PinningResponses } from "../../adapters/transport/send-pinned.ts";
 import type { Client } from "../../client/client.ts";
 import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { connect } from "../../client/connect.ts";
@@ -254,6 +256,7 @@ class S3Listener {
   readonly #options: S3Options;
   readonly #parts: AssembledGateway;
   readonly #meter = new RequestMeter();
+  readonly #pinning = new PinningResponses(() => chunkPinner(this.#options.siblings?.count));
   readonly #responses = new OpenResponses();
   #reporter: PortReporter | undefined;
   readonly #mirrors: MirrorMetrics;
@@ -356,7 +359,8 @@ class S3Listener {
     assert(guard !== undefined, "requests arrive only after the port is bound");
     const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
     const onChecked = guard.spare(remoteAddress, remotePort);
-    respond(gateway, this.#meter, runtime, request, response, { begin, onAccepted, onChecked }).catch((error: unknown) => {
+    const events = { begin, onAccepted, onChecked };
+    respond(gateway, this.#meter, this.#pinning, runtime, request, response, events).catch((error: unknown) => {
       onChecked();
       // When a client disconnects, a write may fail before the response is marked as destroyed.
       const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));

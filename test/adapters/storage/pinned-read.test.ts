@@ -75,6 +75,27 @@ describe.if(CAN_PIN)("on Linux", () => {
     expect([pin(chunk, 0, LAST), process.resourceUsage().fsRead]).toEqual([undefined, fsRead]);
   });
 
+  test.each([
+    ["before", 3 * MIB, LAST],
+    ["behind", 0, MIB - 1],
+  ])("the bytes %s a range cannot be evicted while the chunk is verified", (_, start, end) => {
+    const [early, late] = [temporary(), temporary()];
+    const chunk = cachedChunk(early, BYTES, 4);
+    const { path } = cachedChunk(late, BYTES, 4).files[3];
+    // The path of the last shard is read after the other shards have been mapped.
+    let readsBefore: number;
+    const evicting = {
+      get path() {
+        evictFromCache(early);
+        readsBefore = process.resourceUsage().fsRead;
+        return path;
+      },
+    };
+    const pinned = pin({ ...chunk, files: chunk.files.with(3, evicting) }, start, end);
+    expect(process.resourceUsage().fsRead).toBe(readsBefore);
+    expect(restOf(pinned).equals(BYTES.subarray(start, end + 1))).toBe(true);
+  });
+
   test("pinned bytes outlast an eviction and the deletion of their file", () => {
     const directory = temporary();
     const pinned = pin(cachedChunk(directory, BYTES), 0, LAST);
@@ -83,12 +104,13 @@ describe.if(CAN_PIN)("on Linux", () => {
     expect(restOf(pinned).equals(BYTES)).toBe(true);
   });
 
-  test("the number of pipes is limited, and released ones make room", () => {
+  test.each([1, 2, 8])("%i gateways share a limited number of pipes, and released ones make room", (gatewayCount) => {
+    const pin = chunkPinner(gatewayCount);
     const [chunk, pipes] = [cachedChunk(temporary(), BYTES), openCount("pipe")];
     const all = Array.from({ length: PIPES_MAX / 4 + 2 }, () => pin(chunk, 0, LAST)).filter(Boolean);
     const usedCount = openCount("pipe") - pipes;
     for (const pinned of all) pinned.release();
-    expect([usedCount, openCount("pipe")]).toEqual([PIPES_MAX, pipes]);
+    expect([usedCount, openCount("pipe")]).toEqual([PIPES_MAX / gatewayCount, pipes]);
     expect(restOf(pin(chunk, 0, LAST)).equals(BYTES)).toBe(true);
   });
 });

@@ -6,8 +6,8 @@ import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { connect } from "node:net";
 import { chunkPinner } from "../../../src/adapters/storage/files/pinned-read.ts";
-import { descriptorOf, limitSocketBuffer } from "../../../src/adapters/transport/descriptors.ts";
-import { PINNING_RESPONSES_MAX, PinningResponses, sendPinned, write } from "../../../src/adapters/transport/send-pinned.ts";
+import { descriptorOf, limitSocketBuffer, sendQueueOf, sinceLastSentMs } from "../../../src/adapters/transport/descriptors.ts";
+import { PINNING_CONNECTIONS_MAX, PinningResponses, sendPinned, write } from "../../../src/adapters/transport/send-pinned.ts";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
@@ -48,6 +48,31 @@ async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
   const server = tls ? createSecureServer(tls, listener) : createServer(listener);
   await once(server.listen(0, "127.0.0.1"), "listening");
   return { seen, port: server.address().port, [Symbol.dispose]: () => server.close().closeAllConnections() };
+}
+
+/** Two more open responses than there are slots, whose clients do not read. The first ones have taken all slots. */
+async function crowded(request = REQUEST) {
+  const [pinning, responses, clients] = [new PinningResponses(() => () => ({ leftBytes: MIB })), [], []];
+  const server = createServer((_, response) => responses.push(response));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const pins = (at) => pinning.pinFor(responses[at])(CHUNK, 0, MIB);
+  for (let at = 0; at < PINNING_CONNECTIONS_MAX + 2; at += 1) {
+    clients.push(connect(server.address().port, "127.0.0.1").pause());
+    clients[at].on("error", () => {}).write(request);
+    await once(server, "request");
+    pins(at);
+  }
+  /** Moves the pinned bytes of the first response to its socket, where some of them stay. */
+  const stall = async () => {
+    const [response] = responses;
+    pins(0).leftBytes = 0;
+    while (sendQueueOf(response.socket).queuedBytes < 256 * KIB) await write(response, BYTES.subarray(0, 64 * KIB));
+  };
+  const close = () => {
+    for (const client of clients) client.destroy();
+    server.close().closeAllConnections();
+  };
+  return { pinning, responses, clients, pins, stall, [Symbol.dispose]: close };
 }
 
 /** Reads one body from each of `count` responses. */
@@ -101,26 +126,65 @@ describe.if(CAN_PIN)("on Linux", () => {
     client.destroy();
   });
 
-  test("only a limited number of responses may pin large chunks, and one that ends makes room", async () => {
-    const [pinning, responses, pinned] = [new PinningResponses(() => () => pinned), [], {}];
-    const server = createServer((_, response) => responses.push(response));
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    using _ = { [Symbol.dispose]: () => server.close().closeAllConnections() };
-    const clients = [];
-    for (let count = 1; count <= PINNING_RESPONSES_MAX + 2; count += 1) {
-      clients.push(connect(server.address().port, "127.0.0.1").on("error", () => {}));
-      clients.at(-1).write(REQUEST);
-      await until(() => responses.length === count);
-    }
-    const refused = () => [...responses.keys()].filter((at) => pinning.pinFor(responses[at])(CHUNK, 0, MIB) !== pinned);
-    const lastTwo = [PINNING_RESPONSES_MAX, PINNING_RESPONSES_MAX + 1];
+  test("only a limited number of connections may pin large chunks, and one that is done or closed makes room", async () => {
+    using crowd = await crowded();
+    const { pins, responses, clients } = crowd;
+    const refused = () => [...responses.keys()].filter((at) => pins(at) === undefined);
+    const lastTwo = [PINNING_CONNECTIONS_MAX, PINNING_CONNECTIONS_MAX + 1];
     expect([refused(), refused()]).toEqual([lastTwo, lastTwo]);
-    expect(pinning.pinFor(responses[0])(CHUNK, 0, MIB - 1)).toBeUndefined();
+    expect(crowd.pinning.pinFor(responses[0])(CHUNK, 0, MIB - 1)).toBeUndefined();
     const closed = Promise.all(responses.slice(0, 2).map((response) => once(response, "close")));
+    pins(0).leftBytes = 0;
     responses[0].end();
     clients[1].destroy();
     await closed;
-    expect(refused()).toEqual([0, 1]);
+    await until(() => refused().join() === "0,1");
+  });
+
+  test("a response that has ended keeps its slot until its bytes have left the socket", async () => {
+    using crowd = await crowded();
+    const { pins, responses, clients, stall } = crowd;
+    const closed = once(responses[0], "close");
+    await stall();
+    responses[0].end();
+    await closed;
+    expect(pins(PINNING_CONNECTIONS_MAX)).toBeUndefined();
+    clients[0].resume();
+    await until(() => pins(PINNING_CONNECTIONS_MAX));
+  });
+
+  test("a slow reader frees its slot once only copied bytes are left in its socket", async () => {
+    using crowd = await crowded();
+    const { pins, responses, clients, stall } = crowd;
+    await stall();
+    expect(pins(PINNING_CONNECTIONS_MAX)).toBeUndefined();
+    const { socket } = responses[0];
+    const { acknowledgedBytes, queuedBytes } = sendQueueOf(socket);
+    responses[0].write(Buffer.alloc(64 * MIB));
+    const [client] = clients;
+    client.on("data", () => client.bytesRead > acknowledgedBytes + queuedBytes + MIB && client.pause()).resume();
+    await until(() => client.isPaused() && sinceLastSentMs(socket) > 100);
+    expect([sendQueueOf(socket).queuedBytes > 0, pins(PINNING_CONNECTIONS_MAX) !== undefined]).toEqual([true, true]);
+  });
+
+  test.each(["reads on", "leaves"])("only a response that closes its connection waits until the client %s", async (what) => {
+    const pauses = [];
+    const timers = { after: (_, wake) => pauses.push(wake) };
+    using kept = await crowded();
+    await kept.stall();
+    void kept.pinning.beforeEnd(kept.responses[0], timers);
+    expect(pauses).toEqual([]);
+
+    using closing = await crowded(REQUEST.replace("host", "connection: close\r\nhost"));
+    await closing.stall();
+    let hasEnded = false;
+    void closing.pinning.beforeEnd(closing.responses[0], timers).then(() => (hasEnded = true));
+    expect(pauses).toHaveLength(1);
+    closing.clients[0][what === "leaves" ? "destroy" : "resume"]();
+    await until(() => {
+      pauses.pop()?.();
+      return hasEnded;
+    });
   });
 
   test("with TLS, every byte passes through the runtime", async () => {

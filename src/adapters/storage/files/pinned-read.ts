@@ -20,7 +20,7 @@ import { loadOpenResident, O_CLOEXEC, type OpenResident } from "./resident-read.
 
 /** By default, Linux lets an ordinary user enlarge a pipe up to this size. */
 const PIPE_BYTES = MIB;
-/** Each pipe takes one descriptor. Together they take half of what Linux allows one user by default. */
+/** Each pipe takes one descriptor. Those of all gateways together take half of what Linux allows one user by default. */
 export const PIPES_MAX = 32;
 
 const [PROT_NONE, PROT_READ] = [0, 1];
@@ -31,8 +31,8 @@ const [SPLICE_F_NONBLOCK, MADV_POPULATE_READ] = [2, 22];
 const CALLS = ["fcntl", "getpagesize", "madvise", "mincore", "mmap", "pipe2", "splice"] as const;
 type Libc = LibcCalls<(typeof CALLS)[number]>;
 
-/** Returns undefined unless this is Linux 5.14 or later. */
-export function chunkPinner(): PinChunk | undefined {
+/** Returns undefined unless this is Linux 5.14 or later. `gatewayCount` processes share the limit on pipes. */
+export function chunkPinner(gatewayCount = 1): PinChunk | undefined {
   const libc = tryLoadLibc(CALLS);
   if (libc === undefined || libc.madvise(0, 0, MADV_POPULATE_READ) !== 0) return undefined;
   // Without `openat2`, only the gateway of a sole DataNode learns of cached files, and that may wait for its disk.
@@ -40,7 +40,7 @@ export function chunkPinner(): PinChunk | undefined {
   const reserved = Number(libc.mmap(0, TRANSFER_BUFFER_BYTES_MAX + HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE_ANONYMOUS, -1, 0));
   if (reserved === -1) return undefined;
   // Huge pages can be mapped only at a multiple of their size.
-  const pinner = new Pinner(libc, open, Math.ceil(reserved / HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES);
+  const pinner = new Pinner(libc, open, Math.ceil(reserved / HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES, PIPES_MAX / gatewayCount);
   return (chunk, start, end) => pinner.pin(chunk, start, end + 1);
 }
 
@@ -62,11 +62,13 @@ class Pinner {
   readonly #mapped: ArrayBuffer;
   readonly #pages: Uint8Array;
   readonly #pipes = { count: 0 };
+  readonly #pipesMax: number;
 
-  constructor(libc: Libc, open: OpenResident, address: number) {
+  constructor(libc: Libc, open: OpenResident, address: number, pipesMax: number) {
     const { toArrayBuffer }: typeof import("bun:ffi") = require("bun:ffi");
     this.#libc = libc;
     this.#open = open;
+    this.#pipesMax = pipesMax;
     this.#pageBytes = libc.getpagesize();
     this.#address = address;
     this.#mapped = toArrayBuffer(address as import("bun:ffi").Pointer, 0, TRANSFER_BUFFER_BYTES_MAX);
@@ -77,15 +79,20 @@ class Pinner {
   pin({ files, sizeBytes, checksum }: CachedChunk, start: number, end: number): PinnedBytes | undefined {
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isMappable = sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && (files.length === 1 || fileBytes % this.#pageBytes === 0);
-    if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > PIPES_MAX) return undefined;
+    if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > this.#pipesMax) return undefined;
     const pinned = new PipedBytes(this.#libc, this.#pipes);
+    // The checksum also reads the bytes around a range. If they were evicted meanwhile, this thread would wait for the disk.
+    const around = new PipedBytes(this.#libc, this.#pipes);
     let isIntact = false;
     try {
       isIntact =
         files.every(({ path }, place) => {
           const at = place * fileBytes;
           const mappedBytes = Math.min(fileBytes, sizeBytes - at);
-          const fill = (file: number): boolean => pinned.fill(file, Math.max(0, start - at), Math.min(mappedBytes, end - at));
+          const inFile = (offset: number): number => Math.min(mappedBytes, Math.max(0, offset - at));
+          const [from, to] = [inFile(start), inFile(end)];
+          const fill = (file: number): boolean =>
+            around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
           return this.#map(path, at, mappedBytes, fill);
         }) &&
         // This fails where reading the mapping would raise SIGBUS, and it is faster than page faults.
@@ -95,6 +102,7 @@ class Pinner {
       // That also ends the leases.
       const address = this.#libc.mmap(this.#address, sizeBytes, PROT_NONE, MAP_PRIVATE_ANONYMOUS | MAP_FIXED, -1, 0);
       assert(Number(address) === this.#address, "a mapping can be replaced by an empty one");
+      around.release();
       if (!isIntact) pinned.release();
     }
     return isIntact ? pinned : undefined;
