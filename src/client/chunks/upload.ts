@@ -49,6 +49,8 @@ export interface UploadRequest {
   readonly content: Content;
   /** The content is one part of a multipart upload, so it is never stored inline. */
   readonly isPart?: boolean;
+  /** Only content within the policy's limit is stored inline, even where a higher limit applies (inline-limit.ts). */
+  readonly prefersChunks?: boolean;
   /** If false, content in chunks gets "" as its checksum. Each chunk has its own in any case. */
   readonly needsChecksum?: boolean;
   readonly sizeHintBytes: number;
@@ -87,7 +89,7 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
   const { chunkSizeBytes } = map.policy;
   const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
   // The higher limit is only for content that is expected to fit, so that a long stream does not hold so much outside the pools.
-  const fittingBytes = !isPart && sizeHintBytes <= inlineLimitOf(map) ? sizeHintBytes : 0;
+  const fittingBytes = !isPart && !request.prefersChunks && sizeHintBytes <= inlineLimitOf(map) ? sizeHintBytes : 0;
   const inlineLimitBytes = Math.max(map.policy.inlineLimitBytes, fittingBytes);
   if (!isPart && content instanceof Uint8Array && content.length <= inlineLimitBytes) return inlined(content);
   const reader = new ContentReader(content);

@@ -38,10 +38,11 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
   const precondition = preconditionOf(options);
   const limit = timeLimit(ports, path, options);
   let unfinished: UnfinishedUpload | undefined;
-  try {
-    const uploaded = await upload(ports, {
+  const store = (source: Content, prefersChunks: boolean): Promise<UploadedContent> =>
+    upload(ports, {
       path,
-      content,
+      content: source,
+      prefersChunks,
       sizeHintBytes: options.sizeHintBytes ?? 0,
       isSizeExact: options.isSizeExact,
       signal: limit.signal,
@@ -59,14 +60,26 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
         return { current, unfinished };
       },
     });
+  try {
+    const uploaded = await store(content, false);
     const expected = options.expectedChecksum?.() ?? prepared?.checksum;
     if (expected && expected !== uploaded.checksum)
       throw new QdfsError("CORRUPT", `${path}: the content that arrived does not match its checksum; nothing was done`, { path });
-    const onDone = async () => {
-      if (unfinished !== undefined) await closeUpload(ports, unfinished);
-      if (uploaded.extents.length === 0) options.onProgress?.(uploaded.sizeBytes);
+    const finish = async (stored: UploadedContent): Promise<PutResult> => {
+      const onDone = async (): Promise<void> => {
+        if (unfinished !== undefined) await closeUpload(ports, unfinished);
+        if (stored.extents.length === 0) options.onProgress?.(stored.sizeBytes);
+      };
+      return (await propose(ports, path, stored, options, { startedMs, register: unfinished?.register, onDone })).result;
     };
-    return (await propose(ports, path, uploaded, options, { startedMs, register: unfinished?.register, onDone })).result;
+    try {
+      return await finish(uploaded);
+    } catch (error) {
+      // Only chunks wait for the space that automatic purging frees. After STORAGE_FULL, nothing has been done.
+      const { autoPurge, inlineLimitBytes } = ports.holder.map.policy;
+      if (codeOf(error) !== "STORAGE_FULL" || !autoPurge || uploaded.inline.length <= inlineLimitBytes) throw error;
+      return await finish(await store(uploaded.inline, true));
+    }
   } finally {
     limit.clear();
   }
