@@ -9,7 +9,9 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { checkedDirectory } from "../../core/base/register-name.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
+import { isInline } from "../../core/register/head.ts";
 import {
   type DeleteFileRequest,
   type FileChangeReply,
@@ -128,7 +130,10 @@ export class FileOperations {
     if (sizeBytes === 0) return { reply: this.#replyOf(found), sizeBytes, body: [] };
     const isWhole = sizeBytes === found.version.sizeBytes;
     const { passingBody } = isWhole ? found : found.withRange({ start: offset, end: offset + Math.max(1, sizeBytes) - 1 });
-    return { reply: this.#replyOf(found), sizeBytes, body: passingBody };
+    // A small range is sent without a slot of memory, so it must not hold on to the rest of large inline content.
+    const isCopied = !isWhole && sizeBytes <= INLINE_BYTES_MAX && isInline(found.version);
+    const body = isCopied ? await Array.fromAsync(passingBody, (piece) => new Uint8Array(piece)) : passingBody;
+    return { reply: this.#replyOf(found), sizeBytes, body };
   }
 
   async stat(request: StatFileRequest): Promise<FileReply> {
