@@ -29,6 +29,11 @@ export interface FoundFile extends GetResult {
   withRange(range: ByteRange): FoundFile;
   /** Like `passingBody`, but the chunks in this machine's page cache come as pinned bytes, if `pin` can provide them. */
   pinnedBody(pin: PinChunk | undefined): AsyncIterable<Uint8Array | PinnedBytes>;
+  /**
+   * Lets go of the inline bytes, also for the other ranges of this version. Each body that is read afterwards fetches them again,
+   * and fails with NOT_FOUND or CONFLICT if the version is no longer kept.
+   */
+  dropContent(): void;
 }
 
 /**
@@ -39,7 +44,11 @@ export interface FoundFile extends GetResult {
 export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
   const isOnlyVersion = register === path && read.head?.history.length === 0 && archivedCount(read.head) === 0;
-  const fields = { path, version, register, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read) };
+  let held = bytes;
+  const dropContent = (): void => {
+    held = undefined;
+  };
+  const fields = { path, version, register, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read), dropContent };
   const withRange = (wanted: ByteRange | undefined): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
     if (!isInline(version)) {
@@ -53,10 +62,17 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
         withRange,
       };
     }
-    const body = inlineBody(async () => bytes ?? (await readOnce(ports, path, { version: version.version })).bytes, range);
+    const body = inlineBody(async () => held ?? (await fetchInline(ports, path, version)), range);
     return { ...fields, body, passingBody: body, pinnedBody: () => body, withRange };
   };
   return withRange(options.range);
+}
+
+/** The bytes of an inline version. Its number alone does not identify it, because an erased file begins at 1 again. */
+async function fetchInline(ports: GetPorts, path: Path, { version, checksum }: Version): Promise<Uint8Array> {
+  const found = await find(ports, path, { version });
+  if (found.bytes === undefined || found.version.checksum !== checksum) throw replacedDuringRead(path);
+  return found.bytes;
 }
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */

@@ -18,6 +18,8 @@ const WAITING_BYTES = { withBody: 256 * KIB, withoutBody: 24 * KIB } as const;
 /** A response gives way to waiting requests if its client has accepted nothing for this long. */
 export const GIVE_WAY_MS = 20_000;
 const SWEEP_MS = 1_000;
+/** Memory is plentiful while at most this part of the limit is in use. */
+const PLENTIFUL_PART = 1 / 8;
 
 /** The connection of a request. */
 export interface RequestConnection {
@@ -31,8 +33,13 @@ export interface RequestConnection {
 export interface Reservation {
   /** Reserves more. Calls must not overlap. @throws QdfsError OVERLOADED, which S3 clients see as SlowDown */
   add(sizeBytes: number): Promise<void>;
-  /** Gives back what it holds beyond `sizeBytes`. */
-  shrinkTo(sizeBytes: number): void;
+  /** Reserves more at once, but only while little of the limit is in use. Returns whether it did. */
+  addIfPlentiful(sizeBytes: number): boolean;
+  /**
+   * Takes free memory until another request needs it, which calls `onReclaimed`. Returns false if too little is free. A request
+   * may borrow only once.
+   */
+  borrow(sizeBytes: number, onReclaimed: () => void): boolean;
   /** Gives everything back, and ends a wait. It may be called more than once. */
   release(): void;
 }
@@ -42,6 +49,8 @@ export class RequestMemory {
   readonly #bytes: Semaphore;
   /** The connections that hold memory, each with the function that releases it. */
   readonly #holders = new Map<RequestConnection, () => void>();
+  /** The functions that reclaim borrowed memory, the oldest loan first. There are none while requests wait. */
+  readonly #loans = new Set<() => void>();
   #waitingBytes = 0;
   #isSweeping = false;
   #refusals = 0;
@@ -78,9 +87,11 @@ export class RequestMemory {
     let heldBytes = 0;
     let isReleased = false;
     let waiting: SlotRequest | undefined;
+    let reclaim: (() => void) | undefined;
     const release = (): void => {
       isReleased = true;
       waiting?.cancel();
+      reclaim?.();
       if (connection !== undefined) this.#holders.delete(connection);
       this.#bytes.give(heldBytes);
       heldBytes = 0;
@@ -88,7 +99,7 @@ export class RequestMemory {
     const add = async (wantedBytes: number): Promise<void> => {
       // One request counts as at most half of the limit, so that even the largest can run beside others.
       const sizeBytes = Math.min(wantedBytes, Math.floor(this.bytesMax / 2) - heldBytes);
-      if (sizeBytes > 0 && !this.#bytes.take(sizeBytes)) {
+      if (sizeBytes > 0 && !this.#take(sizeBytes)) {
         waiting = isReleased ? undefined : this.#enqueue(sizeBytes, connection?.hasBody ?? false, timers);
         if (!(await waiting?.granted)) {
           if (!isReleased) this.#refusals += 1;
@@ -99,12 +110,32 @@ export class RequestMemory {
       if (isReleased) release();
       else if (connection !== undefined && heldBytes > 0) this.#holders.set(connection, release);
     };
-    const shrinkTo = (sizeBytes: number): void => {
-      const spareBytes = Math.max(0, heldBytes - sizeBytes);
-      heldBytes -= spareBytes;
-      this.#bytes.give(spareBytes);
+    const addIfPlentiful = (sizeBytes: number): boolean => {
+      if (isReleased || this.usedBytes + sizeBytes > PLENTIFUL_PART * this.bytesMax || !this.#bytes.take(sizeBytes)) return false;
+      heldBytes += sizeBytes;
+      return true;
     };
-    return { add, shrinkTo, release };
+    const borrow = (sizeBytes: number, onReclaimed: () => void): boolean => {
+      if (isReleased || sizeBytes > this.#bytes.free || !this.#bytes.take(sizeBytes)) return false;
+      const endLoan = (): void => {
+        if (!this.#loans.delete(endLoan)) return;
+        onReclaimed();
+        this.#bytes.give(sizeBytes);
+      };
+      this.#loans.add(endLoan);
+      reclaim = endLoan;
+      return true;
+    };
+    return { add, addIfPlentiful, borrow, release };
+  }
+
+  /** Takes memory without waiting, and reclaims as many loans as that needs. */
+  #take(sizeBytes: number): boolean {
+    for (const reclaim of this.#loans) {
+      if (this.#bytes.free >= sizeBytes) break;
+      reclaim();
+    }
+    return this.#bytes.take(sizeBytes);
   }
 
   /** Returns undefined if the queue is full. */

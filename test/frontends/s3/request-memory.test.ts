@@ -40,19 +40,25 @@ test("a request whose client leaves keeps no memory, whether it was waiting or h
   expect(memory.usedBytes).toBe(0);
 });
 
-test("what a request no longer needs goes to those that wait, and is not given back twice", async () => {
+test("borrowed memory goes to requests that need it, the oldest loan first, and is not given back twice", async () => {
   const { runtime } = testCluster();
   const memory = new RequestMemory(MIB);
   const [first, second, third] = [1, 2, 3].map(() => memory.reserve(runtime.timers));
-  for (const { add } of [first, second]) await add(MIB / 2);
-  const waiting = third.add(MIB / 4);
-  first.shrinkTo(MIB / 4);
-  await waiting;
-  second.shrinkTo(MIB);
-  expect(memory.usedBytes).toBe(MIB);
-  for (const { release } of [first, second, third]) release();
-  first.shrinkTo(0);
+  const reclaimed: number[] = [];
+  expect([first, second, third].map(({ borrow }, at) => borrow(MIB / 2, () => reclaimed.push(at)))).toEqual([true, true, false]);
+  await third.add(MIB / 4);
+  expect([reclaimed, memory.usedBytes]).toEqual([[0], 0.75 * MIB]);
+  for (const { release } of [first, second, third, second]) release();
+  expect(first.borrow(1, () => {})).toBe(false);
   expect(memory.usedBytes).toBe(0);
+});
+
+test("memory is plentiful only up to an eighth of the limit", () => {
+  const memory = new RequestMemory(MIB);
+  const { addIfPlentiful, release } = memory.reserve(testCluster().runtime.timers);
+  expect([addIfPlentiful(MIB / 8), addIfPlentiful(1), memory.usedBytes]).toEqual([true, false, MIB / 8]);
+  release();
+  expect([addIfPlentiful(1), memory.usedBytes]).toEqual([false, 0]);
 });
 
 test("with the smallest budget, 1,000 listings wait for their turn", async () => {

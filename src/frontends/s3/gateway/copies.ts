@@ -92,6 +92,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...Object.entries(await contentHeaders(call, found)),
     ].filter(([name]) => ![TAGGING, PUBLIC_ACL, UPLOAD, EARLIER_ORIGINS, ...Object.values(KMS_LABEL)].includes(name)),
   );
+  found.dropContent(); // the cluster copies it, and this request has reserved no memory for large inline content
   const { contentType, metadata, modifiedAtMs } = newAttributes
     ? attributes
     : { ...version, modifiedAtMs: modifiedBefore(version) };

@@ -1,15 +1,13 @@
 /** How much memory each operation reserves (../request-memory.ts). Short operations with small answers reserve none. */
-import { DOWNLOAD_PIECE_BYTES, KIB, LARGE_INLINE_BYTES_MAX } from "../../../core/limits.ts";
-import { isInline } from "../../../core/register/head.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import { DOWNLOAD_PIECE_BYTES, KIB } from "../../../core/limits.ts";
 import type { Payload } from "../../s3-protocol/payload.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import type { Reservation } from "../request-memory.ts";
 
 /** The objects of a connection and its request. */
 const REQUEST_BYTES = 16 * KIB;
-/** Inline content arrives with the head, so a download needs room for it until it knows its version. */
-const DOWNLOAD_BYTES = REQUEST_BYTES + LARGE_INLINE_BYTES_MAX;
+/** A download of larger inline content takes more once it knows its version (inline-body.ts). */
+const DOWNLOAD_BYTES = REQUEST_BYTES + DOWNLOAD_PIECE_BYTES;
 /** An upload holds the start of its body, and what its socket has delivered. The largest inline body takes no more. */
 const UPLOAD_BYTES = 256 * KIB;
 /** An entry of a listing, as objects and as XML. */
@@ -38,11 +36,6 @@ export function memoryNeedOf(operation: string, { headers, query }: S3Request): 
     default:
       return 0;
   }
-}
-
-/** What a GetObject needs once it has opened this version. */
-export function downloadNeedOf(version: Version): number {
-  return REQUEST_BYTES + Math.max(DOWNLOAD_PIECE_BYTES, isInline(version) ? version.sizeBytes : 0);
 }
 
 /** The number in a header or parameter, up to `max`. A malformed one is refused later, by the operation. */

@@ -4,6 +4,8 @@ import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
+import { DOWNLOAD_PIECE_BYTES } from "../../../core/limits.ts";
+import { isInline } from "../../../core/register/head.ts";
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/attributes.ts";
 import { partChecksums } from "../../s3-protocol/part-checksums.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
@@ -12,7 +14,7 @@ import { sourceOf } from "../webhooks/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
-import { downloadNeedOf } from "./memory-needs.ts";
+import { largeInlineBody } from "./inline-body.ts";
 import { versionHeaders } from "./versioning.ts";
 import { missing, openVersion } from "./versions.ts";
 
@@ -57,7 +59,6 @@ export async function getObject(call: Call): Promise<S3Response> {
       call.buckets.settings(target.bucket),
       openVersion(call, target, consistency(call)),
     ]);
-    call.memory?.shrinkTo(downloadNeedOf(found.version));
     const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
@@ -99,28 +100,32 @@ async function withFirstPieceRead<Piece>(body: AsyncIterable<Piece>): Promise<As
 
 type RequestedRange = ByteRange | { readonly last: number };
 
-function whole(call: Call, { version, guarantee, pinnedBody }: FoundFile, checksums = version.headers): S3Response {
+/** `range` is the one that `found` has been opened with. */
+function bodyOf({ memory, pin }: Call, found: FoundFile, range: ByteRange): NonNullable<S3Response["body"]> {
+  const isLargeInline = found.version.sizeBytes > DOWNLOAD_PIECE_BYTES && isInline(found.version);
+  return isLargeInline && memory !== undefined ? largeInlineBody(found, range, memory) : found.pinnedBody(pin);
+}
+
+function whole(call: Call, found: FoundFile, checksums = found.version.headers): S3Response {
+  const { version, guarantee } = found;
   const headers = {
     ...headersOf(call.request, version, checksums),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(version.sizeBytes),
   };
-  return { headers, ...(call.request.method === "GET" && { body: pinnedBody(call.pin) }) };
+  const range = { start: 0, end: version.sizeBytes - 1 };
+  return { headers, ...(call.request.method === "GET" && { body: bodyOf(call, found, range) }) };
 }
 
-function partial(
-  call: Call,
-  { version, guarantee, pinnedBody }: FoundFile,
-  { start, end }: ByteRange,
-  checksums = {},
-): S3Response {
+function partial(call: Call, found: FoundFile, { start, end }: ByteRange, checksums = {}): S3Response {
+  const { version, guarantee } = found;
   const headers = {
     ...headersOf(call.request, version, checksums),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(end - start + 1),
     "content-range": `bytes ${start}-${end}/${version.sizeBytes}`,
   };
-  return { status: 206, headers, ...(call.request.method === "GET" && { body: pinnedBody(call.pin) }) };
+  return { status: 206, headers, ...(call.request.method === "GET" && { body: bodyOf(call, found, { start, end }) }) };
 }
 
 /** The whole object, or the wanted range of it. */
