@@ -99,6 +99,8 @@ export class Scrub {
   #unread: { readonly afterRow: number; dueMs: number } | undefined;
   /** The pass for which this process has begun a check of the database. */
   #checkedPass = 0;
+  /** The bytes that the current step has read from holders to check new stripes. They are no part of this node's total. */
+  #stripeBytes = 0;
 
   constructor(parts: ScrubParts) {
     this.#parts = parts;
@@ -255,6 +257,7 @@ export class Scrub {
       }
       const beganMs = clock.monotonicMs();
       const before = state.bytes;
+      this.#stripeBytes = 0;
       const over = await this.#read(state);
       this.#worker.advance(state.bytes - before);
       if (over && state.phase === "rows") state.phase = "chunks";
@@ -269,7 +272,9 @@ export class Scrub {
       if (clock.monotonicMs() - this.#savedMs > SCRUB_SAVE_MS) await this.#save();
       const nowMs = clock.monotonicMs();
       const readBytes = state.isChecked === false ? SCRUB_CHECK_STEP_BYTES : state.bytes - before;
-      const dueMs = beganMs + (readBytes * 1000) / this.#bytesPerSec(state);
+      // The rate does not allow for new stripes, so they are read at the highest rate, or the pass would be late.
+      const stripesMs = (this.#stripeBytes * 1000) / Math.max(this.#bytesPerSec(state), SCRUB_RATE_MAX_BYTES);
+      const dueMs = beganMs + (readBytes * 1000) / this.#bytesPerSec(state) + stripesMs;
       await this.#worker.pause(Math.max(1, dueMs - nowMs, this.#worker.restMs(nowMs - beganMs)));
     }
   }
@@ -410,14 +415,14 @@ export class Scrub {
     const rows = await replica.readBetweenCommits(() => store.chunksAfter(state.afterChunk, SCRUB_CHUNKS));
     const before = state.bytes;
     for (const row of rows) {
-      if (this.#worker.isStopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
+      if (this.#worker.isStopped || state.bytes - before + this.#stripeBytes >= SCRUB_STEP_BYTES) break;
       const isNext = parseRowName(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
       state.afterChunk = rowName(row);
       if (!isNext) continue;
       const isOurs = maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) !== undefined;
       if (!chunks.hasCopy(row.chunk)) {
         if (files.blob(row.chunk) !== undefined) await chunks.dropCopy(row.chunk);
-        if (isOurs) state.bytes += await this.#checkStripe(row);
+        if (isOurs) this.#stripeBytes += await this.#checkStripe(row);
         continue;
       }
       if (isOurs) await chunks.verify(row);

@@ -180,7 +180,10 @@ test("in the first scrub, one replica compares the stripe with the chunk's check
   const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
   scrub();
   expect(states()).toContain("checked");
+  const scrubbedBytes = () => cluster.members.map(({ node }) => node.repairs.scrub.state.bytes);
+  const first = scrubbedBytes();
   scrub();
+  expect(scrubbedBytes()).toEqual(first); // the check does not slow the pass down to the rate for the node's own bytes
   expect(stripes().map(({ stripe }) => stripe.chunkDigest)).toEqual(thrice(sha256(BYTES)));
   expect(opened.flatMap(({ mock }) => mock.calls).length).toBe(2);
 });

@@ -80,7 +80,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "stripe-never-scrubbed",
     wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
-    edits: [editIn("datanode/repair/scrub")("if (isOurs) state.bytes +=", "if (!isOurs) state.bytes +=")],
+    edits: [editIn("datanode/repair/scrub")("if (isOurs) this.#stripeBytes +=", "if (!isOurs) this.#stripeBytes +=")],
     recipe,
     seed: 56_000_000,
   },
