@@ -8,10 +8,10 @@ import { Comparison } from "../comparison.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { Figures } from "../figures.ts";
 import { scheduleOf } from "../headlines.ts";
-import { applyLoad, prepare, putAndGet, putObjects } from "../load.ts";
+import { applyLoad, prepare, putAndGet, putObjects, valuesOf } from "../load.ts";
 import { diskBytes, processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
-import { openS3, ROOT_KEY } from "../s3-client.ts";
+import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import { type Cluster, type Setup, waitUntil } from "../store.ts";
 import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
@@ -19,17 +19,21 @@ import { askServer, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts
 
 const SERVERS = [
   { disks: 4, k: 2, m: 2 },
-  { disks: 8, k: 4, m: 2 },
+  { disks: 6, k: 4, m: 2 },
 ] as const;
+const LARGE_BYTES = 32 * MIB;
+const PART_BYTES = 8 * MIB;
 const POLL_MS = 2_000;
 const IDLE_MS = 4_000;
 
 type Shape = (typeof SERVERS)[number];
 type Layout = "three copies" | "erasure code" | "direct shards";
 
-interface Server extends Cluster {
+interface Server extends Cluster<S3Client> {
   /** Resolves when objects of this total size are encoded and checked, and their copies are dropped. */
   settle?(sizeBytes: number): Promise<void>;
+  /** Resolves when all data has been scrubbed. */
+  scrub?(): Promise<unknown>;
 }
 
 /** The servers run one after the other, because one that encodes in the background would slow down the next one. */
@@ -80,7 +84,11 @@ async function startQdfs(setup: Setup, { disks, k, m }: Shape, layout: Layout): 
   const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
   for (const path of paths) mkdirSync(path);
   const daemon = new Daemon(setup, "server", [...args, ...paths], ROOT_KEY);
-  const server = { client: await openS3(address), pids: () => withDescendants(daemon.pid) };
+  const server = {
+    client: await openS3(address),
+    pids: () => withDescendants(daemon.pid),
+    scrub: () => askServer(setup, "scrub", "--until-done"),
+  };
   const settle = (sizeBytes: number): Promise<void> =>
     waitUntil("the encoding", POLL_MS, async () => {
       const { settled, status } = JSON.parse(await askServer(setup, "storage"));
@@ -111,7 +119,7 @@ async function costsOf(server: Server, { dataDir }: Setup, mib: number, duration
   for (const { sizeBytes, files, inFlight } of [
     { sizeBytes: 4 * KIB, files: 2 * mib, inFlight: 8 },
     { sizeBytes: MIB, files: Math.ceil(mib / 4), inFlight: 8 },
-    { sizeBytes: 32 * MIB, files: Math.ceil(mib / 32), inFlight: 2 },
+    { sizeBytes: LARGE_BYTES, files: Math.ceil(mib / 32), inFlight: 2 },
   ]) {
     const [objects, size] = [{ directory: `size-${sizeBytes}`, files }, formatRoundSize(sizeBytes)];
     const beforeBytes = await diskBytes(dataDir);
@@ -129,5 +137,16 @@ async function costsOf(server: Server, { dataDir }: Setup, mib: number, duration
     if (sizeBytes > MIB)
       rows.set(`bytes on disk for a byte, ${size}`, ((await diskBytes(dataDir)) - beforeBytes) / (files * sizeBytes));
   }
+  await note(`put ${formatRoundSize(LARGE_BYTES)} in parts of ${formatRoundSize(PART_BYTES)}`, async () => {
+    const [files, values] = [Math.ceil((mib * MIB) / LARGE_BYTES), valuesOf(LARGE_BYTES)];
+    for (let file = 0; file < files; file += 1) await client.putInParts(`parts/${file}`, values.next(), PART_BYTES);
+    largeBytes += files * LARGE_BYTES;
+    await server.settle?.(largeBytes);
+    return files;
+  });
+  const { scrub } = server;
+  if (scrub !== undefined)
+    for (const pass of ["first", "second"])
+      await note(`${pass} scrub of ${formatRoundSize(LARGE_BYTES)}`, () => scrub().then(() => largeBytes / LARGE_BYTES));
   return rows.set("idle, % of a core", 100 * idleShare);
 }
