@@ -1,6 +1,7 @@
 /** The thread of hash-thread.ts. src/tools/build.ts names this file, or the executable would lack it. */
 import { realClock, realTimers } from "../../adapters/runtime/runtime.ts";
 import { BodyHasher } from "./body-hasher.ts";
+import { canLoadKernel } from "./md5/kernel.ts";
 import { Md5, Md5Lanes } from "./md5/lanes.ts";
 import { Md5Queue } from "./md5/queue.ts";
 
@@ -45,35 +46,42 @@ interface Body {
 class BlockHasher {
   readonly #bodies = new Map<number, Body>();
   readonly #bytes: Uint8Array;
-  readonly #lanes: Md5Lanes;
-  readonly queue: Md5Queue;
+  /** Undefined if the processor cannot run the kernel. The runtime then computes MD5 like any other hash. */
+  readonly #together: { readonly lanes: Md5Lanes; readonly queue: Md5Queue } | undefined;
 
   constructor({ memory, waitingBlocksMax }: Setup) {
     this.#bytes = new Uint8Array(memory.buffer);
-    this.#lanes = new Md5Lanes(memory);
-    this.queue = new Md5Queue(this.#lanes, { clock: realClock, timers: realTimers }, waitingBlocksMax);
+    if (!canLoadKernel()) return;
+    const lanes = new Md5Lanes(memory);
+    this.#together = { lanes, queue: new Md5Queue(lanes, { clock: realClock, timers: realTimers }, waitingBlocksMax) };
+  }
+
+  drain(): void {
+    this.#together?.queue.drain();
   }
 
   hash({ body, openBodies, algorithms, start, sizeBytes, chunkSizes }: Block, reply: (reply: Reply) => void): void {
     const names = itemsOf(algorithms);
-    const { md5, hasher } = this.#bodies.get(body) ?? newBody(names);
+    const { md5, hasher } = this.#bodies.get(body) ?? this.#newBody(names);
     if (sizeBytes === 0) this.#bodies.delete(body);
     else this.#bodies.set(body, { md5, hasher });
     for (const size of itemsOf(chunkSizes)) hasher.announceChunk(Number(size));
     const chunkDigests = hasher.update(this.#bytes.subarray(start, start + sizeBytes)).join();
     const digests = (): readonly Uint8Array[] => {
       const others: readonly Uint8Array[] = hasher.digests();
-      return md5 === undefined ? others : others.toSpliced(names.indexOf("md5"), 0, this.#lanes.digest(md5));
+      const digest = md5 && this.#together?.lanes.digest(md5);
+      return digest === undefined ? others : others.toSpliced(names.indexOf("md5"), 0, digest);
     };
     const answer = (): void => reply(sizeBytes === 0 ? { body, digests: digests() } : { body, start, chunkDigests });
     if (md5 === undefined) answer();
-    else this.queue.add({ message: md5, start, end: start + sizeBytes }, openBodies, answer);
+    else this.#together?.queue.add({ message: md5, start, end: start + sizeBytes }, openBodies, answer);
   }
-}
 
-function newBody(algorithms: readonly string[]): Body {
-  const hasher = new BodyHasher(algorithms.filter((name) => name !== "md5"));
-  return { md5: algorithms.includes("md5") ? new Md5() : undefined, hasher };
+  #newBody(algorithms: readonly string[]): Body {
+    if (this.#together === undefined || !algorithms.includes("md5"))
+      return { md5: undefined, hasher: new BodyHasher(algorithms) };
+    return { md5: new Md5(), hasher: new BodyHasher(algorithms.filter((name) => name !== "md5")) };
+  }
 }
 
 function itemsOf(list: string): readonly string[] {
@@ -83,7 +91,7 @@ function itemsOf(list: string): readonly string[] {
 let blocks: BlockHasher | undefined;
 
 self.onmessage = ({ data: message }: MessageEvent<Message>) => {
-  if (message === "drain") blocks?.queue.drain();
+  if (message === "drain") blocks?.drain();
   else if ("memory" in message) blocks = new BlockHasher(message);
   else blocks?.hash(message, (reply) => self.postMessage(reply));
 };

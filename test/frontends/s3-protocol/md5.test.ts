@@ -91,6 +91,18 @@ test("a body waits for a stalled one with a bounded number of pieces, and only b
   expect(hashed.length).toBe(7);
 });
 
+test("without SIMD, as on an x64 processor that lacks AVX, the hash thread computes MD5 all the same", () => {
+  const source = (file) => JSON.stringify(Bun.resolveSync(`../../../src/frontends/s3-protocol/${file}`, import.meta.dir));
+  const script = `
+    import { bodyHash } from ${source("hash-thread.ts")};
+    import { canLoadKernel } from ${source("md5/kernel.ts")};
+    const hash = bodyHash(["md5"], undefined);
+    await hash.update(new Uint8Array(1_000));
+    process.stdout.write(canLoadKernel() + " " + (await hash.digests())[0].toString("hex"));`;
+  const { stdout } = Bun.spawnSync([process.execPath, "--eval", script], { env: { BUN_JSC_useWasmSIMD: "0" } });
+  expect(stdout.toString()).toBe(`false ${expected(new Uint8Array(1_000))}`);
+});
+
 test("the hash thread returns the digests of many concurrent bodies in the order of their algorithms", async () => {
   const digestsOf = async (seed) => {
     const [body, algorithms] = [bytesOf(300_000 + 77_777 * seed, seed), seed % 2 ? ["sha256", "md5"] : ["md5"]];

@@ -31,6 +31,11 @@ function constantOf(step: number): number {
   return Math.floor(Math.abs(Math.sin(step + 1)) * 2 ** 32) | 0;
 }
 
+/** False on an x64 processor without AVX, where the runtime refuses modules with SIMD. */
+export function canLoadKernel(): boolean {
+  return WebAssembly.validate(Buffer.from(KERNEL_MODULE, "base64"));
+}
+
 /** `memory` must be shared. */
 export function loadKernel(memory: WebAssembly.Memory): Readonly<Record<LaneCount, Compress>> {
   const view = new DataView(memory.buffer);
