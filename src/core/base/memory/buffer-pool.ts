@@ -69,7 +69,8 @@ export class BufferPool {
       const oldest = new Uint8Array(this.#free.shift() ?? new ArrayBuffer(0));
       this.#keptBytes -= oldest.length;
       this.source?.release(oldest.buffer, true);
-      if (oldest.length > GARBAGE_BYTES_MAX) freeBytes(oldest);
+      // The garbage collector does not see the memory of a source in time.
+      if (this.source !== undefined || oldest.length > GARBAGE_BYTES_MAX) freeBytes(oldest);
     }
   }
 

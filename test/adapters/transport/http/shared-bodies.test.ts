@@ -203,6 +203,14 @@ describe.if(process.platform === "linux")("mapped buffers", () => {
     expect([holdsBytesAfter(shrink), holdsBytesAfter((pool, body) => pool.abandon(body))]).toEqual([false, true]);
   });
 
+  test("are unmapped at once when a full pool drops them", () => {
+    const { pool, body, secret } = pooled(4 * MIB);
+    const other = pool.take(4 * MIB);
+    for (const buffer of [body, other]) pool.give(buffer);
+    expect(isMapped(secret)).toBe(false);
+    pool.clear();
+  });
+
   test("are not reused after a failed request, because its DataNode may still read them", async () => {
     using node = started();
     const { pool, body } = pooled();
