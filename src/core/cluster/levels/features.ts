@@ -62,7 +62,7 @@ const FEATURES = {
   strictBuckets: { scale: "storeLevel", level: 4 },
   /** A bucket can have the setting `dropsLeadingSlashes`, which the gateway of an older server would ignore. */
   leadingSlashes: { scale: "storeLevel", level: 5 },
-  /** A direct stripe is checked by linear fingerprints before the acknowledgement, and stores them instead of SHA-256. */
+  /** A direct stripe is checked by linear fingerprints before the acknowledgement (`Stripe.parity_checked`, P68). */
   fingerprintedStripes: { scale: "storeLevel", level: 6 },
   /** Content of up to LARGE_INLINE_BYTES_MAX can be stored inline (inline-limit.ts). */
   largeInline: { scale: "storeLevel", level: 6 },

@@ -19,7 +19,7 @@ import { highestLevel, levelFor, type StoreFeature } from "./features.ts";
 /** The highest store level that this program knows. */
 export const STORE_LEVEL = highestLevel("storeLevel");
 /** The highest level to which the first use of a feature may raise a store. */
-const FIRST_USE_LEVEL_MAX = 5;
+export const FIRST_USE_LEVEL_MAX = 5;
 /** The only command that raises an existing store to a higher level. */
 export const UPGRADE_COMMAND = "qdfs upgrade-store";
 /** What a store gives up with `STORE_LEVEL`. It continues a sentence. */

@@ -274,6 +274,14 @@ test.each([5, 6])("a database that has lost its map keeps the mark of store leve
   expect(Math.floor(store.sql("PRAGMA user_version")[0][0] / 100)).toBe(storeLevel);
 });
 
+test("a database that has lost both its map and its mark is not marked with a level that only a command may raise", async () => {
+  using store = await filled("plain", { ...ONLY_DISK, storeLevel: 5 });
+  store.sql("DELETE FROM meta WHERE name = 'map'");
+  fs.writeFileSync(store.path, fs.readFileSync(store.path).fill(0, 0, SECTOR));
+  await salvaged(store.disk, CONSENT);
+  expect(Math.floor(store.sql("PRAGMA user_version")[0][0] / 100)).toBe(5);
+});
+
 test("if page 1 and other pages are destroyed, the list of losses is not called complete", async () => {
   using store = await filled();
   const pages = store.sql(
