@@ -22,7 +22,8 @@ let store: SqliteNodeStore;
 afterEach(() => store.close());
 
 function open(): void {
-  store = SqliteNodeStore.open(file, "disk", { youngMax: 4096 });
+  // With this clock, flushes take no time. On a slow disk, the checkpoint that `fill` waits for would come later.
+  store = SqliteNodeStore.open(file, "disk", { youngMax: 4096, nowMs: () => 0 });
 }
 
 /** Leaves a closed database whose files are in `paths`, except for /young. */
