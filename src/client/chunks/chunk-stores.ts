@@ -15,6 +15,7 @@ import { type Configuration, NodeState, type RecordStripe, type Release, type St
 import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
+import { HolderHistory } from "./holder-history.ts";
 
 /** For this long, a DataNode that exceeded CHUNK_STRAGGLE_MS gets only chunks needed to reach W. Repair copies the rest later. */
 const CHUNK_LAGGARD_MS = 10_000;
@@ -60,6 +61,7 @@ export class ChunkStores {
   readonly #holder: MapHolder;
   readonly #runtime: Runtime;
   readonly #isLocal: ((http: string) => boolean) | undefined;
+  #history: HolderHistory;
   #copies = new Set<Promise<unknown>>();
   #measured = new Map<NodeNumber, Measured>();
   #cachedAt = new BoundedCache<ChunkId, NodeNumber>(CACHED_CHUNKS_MAX);
@@ -72,11 +74,17 @@ export class ChunkStores {
     this.#holder = holder;
     this.#runtime = runtime;
     this.#isLocal = isLocal;
+    this.#history = new HolderHistory(runtime.clock);
+  }
+
+  get history(): HolderHistory {
+    return this.#history;
   }
 
   /** A view of this object whose transfers carry the given trace context. */
   within(trace: string): ChunkStores {
     const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.#isLocal);
+    stores.#history = this.#history;
     stores.#copies = this.#copies;
     stores.#measured = this.#measured;
     stores.#cachedAt = this.#cachedAt;
@@ -104,6 +112,7 @@ export class ChunkStores {
     signal: AbortSignal,
     ticket?: string,
   ): Promise<Receipt> {
+    const sentAtMs = this.#runtime.clock.monotonicMs();
     const copying = this.#counted(node, signal, () =>
       this.#traced(ticket === undefined ? "send chunk" : "send shard", node, chunk, (trace) =>
         this.#bulk.putChunk(this.#peers.http(node), chunk, owner, bytes, checksum, signal, trace, ticket),
@@ -113,6 +122,7 @@ export class ChunkStores {
     try {
       const receipt = await copying;
       requireStoredBy(this.#holder.map, node, receipt);
+      this.#history.noteAnswer(node, "bytes", sentAtMs);
       return receipt;
     } catch (error) {
       // The node may have restarted at another address. The next try then uses it.
@@ -125,10 +135,13 @@ export class ChunkStores {
 
   /** Gives a replica the stripe of a chunk instead of its bytes (P57). Resolves with whether the replica has it on disk. */
   async record(node: NodeNumber, configuration: Configuration, record: RecordStripe): Promise<boolean> {
+    const sentAtMs = this.#runtime.clock.monotonicMs();
     const recording = this.#peers.call(node, configuration, { record }, CONTROL_CALL_MS);
     this.#copies.add(recording);
     try {
-      return Boolean((await recording).noted);
+      const { noted } = await recording;
+      if (noted) this.#history.noteAnswer(node, "stripe", sentAtMs);
+      return Boolean(noted);
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       if (codeOf(error) === "CONFIGURATION_STALE") void this.#holder.refresh();

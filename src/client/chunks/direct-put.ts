@@ -10,19 +10,22 @@
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { type Code, codeFor, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { chunkPartitionOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { type EncodedStripe, encodeStripe, shardsMatchChunk } from "../../core/erasure/encode-stripe.ts";
 import { FREEING_WAIT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
+import { partsOfId } from "../../core/wire/extents.ts";
 import { type ClusterMap, NodeState, type Stripe } from "../../core/wire/messages.ts";
 import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+import type { WriteKind } from "./holder-history.ts";
 import type { TransferLimits } from "./transfer-limits.ts";
 
 /** A node that lags behind the others is given up when it has stored nothing for this client for this long. */
@@ -45,15 +48,17 @@ export interface ShardTarget {
 /** How a chunk is written as shards. Undefined if it has to be written as copies. */
 export function shardTargetOf(
   map: ClusterMap,
-  { stores, limits }: DirectPutPorts,
+  stores: ChunkStores,
   put: ChunkToPut,
   savesSpace = false,
 ): ShardTarget | undefined {
-  const code = (savesSpace && map.storage?.directShards ? codeFor : directCodeFor)(map, put.bytes.length);
+  // A put that has sent earlier chunks waits for all holders anyway, so its short last chunk loses no time as shards.
+  const isTail = hasFeature(map, "fingerprintedStripes") && partsOfId(put.chunk).index > 0;
+  const code = ((savesSpace || isTail) && map.storage?.directShards ? codeFor : directCodeFor)(map, put.bytes.length);
   if (code === undefined || put.configuration.sets.length > 1) return undefined;
   const holders = shardHoldersOf(map, chunkPartitionOf(map, put.chunk));
   const isAway = (node: NodeNumber): boolean =>
-    savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.lags(node) || limits.holderHistory.hasFailed(node);
+    savesSpace ? nodeOf(map, node).state === NodeState.DOWN : stores.lags(node) || stores.history.isAvoided(node);
   const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !isAway(node);
   return holders.length > 0 && holders.every(isReady) ? { code, holders, savesSpace } : undefined;
 }
@@ -68,7 +73,18 @@ export interface DirectPutPorts {
 interface Outcome {
   readonly node: NodeNumber;
   readonly isDone: boolean;
+  /** The holder has received other bytes than the shard's checksum says. */
+  readonly isCorrupt?: boolean;
   readonly error?: unknown;
+}
+
+/** The requests of one step that are still unanswered. The times are monotonic. */
+interface Pending {
+  readonly kind: WriteKind;
+  readonly nodes: Set<NodeNumber>;
+  readonly sentAtMs: number;
+  /** Since when these nodes lag behind the others. It is infinite until enough have answered. */
+  lagsSinceMs: number;
 }
 
 export class DirectPut implements StoringChunk {
@@ -125,7 +141,7 @@ export class DirectPut implements StoringChunk {
     this.#isDurable = true;
   }
 
-  /** Resolves with true if the chunk is durable. If a holder fails, the transfers are aborted. */
+  /** Resolves with true if the chunk is durable. If a holder fails, the transfers are aborted, and no attempt follows. */
   async #storeShards({ code, holders }: ShardTarget, ticket: string): Promise<boolean> {
     const buffers = this.#ports.limits.parityBuffers;
     const { bytes, checksum } = this.#put;
@@ -138,15 +154,19 @@ export class DirectPut implements StoringChunk {
     const encoded = encodeStripe(bytes, code, { allocate, checksum, digest: digestOfTicket(ticket) });
     const stripe = { ...encoded.stripe, holders };
     // If the chunk has changed in memory, its copies are refused, too, and the put fails.
-    const isSent = shardsMatchChunk(encoded, bytes) && (await this.#sendShards({ ...encoded, stripe }, ticket));
-    if (!isSent) this.#abort.abort();
-    for (const buffer of taken) isSent ? buffers.give(buffer) : buffers.abandon(buffer);
-    return isSent && (await this.#record(stripe, ticket));
+    const sent = shardsMatchChunk(encoded, bytes) ? await this.#sendShards({ ...encoded, stripe }, ticket) : "failed";
+    if (sent === "failed") this.#abort.abort();
+    for (const buffer of taken) sent === "failed" ? buffers.abandon(buffer) : buffers.give(buffer);
+    return sent === "stored" && (await this.#record(stripe, ticket));
   }
 
-  /** Resolves with true if all holders have their shards on disk, and with false as soon as one fails or is late. */
-  async #sendShards({ stripe, shards }: EncodedStripe, ticket: string): Promise<boolean> {
-    const { limits, runtime, stores } = this.#ports;
+  /**
+   * `stored`: all holders have their shards on disk. `corrupt`: all have answered, and a shard has changed on its way, so it is
+   * worth encoding the chunk again. `failed` is returned as soon as a holder fails otherwise, or is late.
+   */
+  async #sendShards({ stripe, shards }: EncodedStripe, ticket: string): Promise<"stored" | "corrupt" | "failed"> {
+    const { runtime, stores } = this.#ports;
+    const pending = this.#pending("bytes", stripe.holders);
     const { chunk, owner } = this.#put;
     const outcomes = new EventQueue<Outcome>(runtime.timers);
     for (const [place, bytes] of shards.entries()) {
@@ -154,24 +174,32 @@ export class DirectPut implements StoringChunk {
       this.#whenHolderHasRoom(() =>
         stores.put(node, shard, owner, bytes, checksumOfShard(shard), this.#abort.signal, ticket),
       ).then(
-        () => this.#noteOutcome(outcomes, { node, isDone: true }),
+        () => outcomes.push({ node, isDone: true }),
         (error: unknown) => {
           runtime.log.debug("a shard was not stored", { node, shard, why: messageOf(error) });
-          if (!this.#abort.signal.aborted) limits.holderHistory.noteFailure(node);
-          outcomes.push({ node, isDone: false, ...(!isOperatingFailure(error) && { error }) });
+          if (!this.#abort.signal.aborted) stores.history.noteFailure(node);
+          outcomes.push({
+            node,
+            isDone: false,
+            isCorrupt: codeOf(error) === "CORRUPT",
+            ...(!isOperatingFailure(error) && { error }),
+          });
         },
       );
     }
-    const pending = new Set(stripe.holders);
-    let lagsSinceMs = Number.POSITIVE_INFINITY;
-    while (pending.size > 0) {
-      const outcome = await this.#next(outcomes, pending, lagsSinceMs);
-      if (outcome === undefined) for (const node of pending) stores.markLaggard(node);
-      if (!outcome?.isDone) return false;
-      pending.delete(outcome.node);
-      if (pending.size === stripe.m) lagsSinceMs = runtime.clock.monotonicMs();
+    let isCorrupt = false;
+    while (pending.nodes.size > 0) {
+      const outcome = await this.#next(outcomes, pending);
+      for (const node of outcome === undefined ? pending.nodes : []) {
+        stores.markLaggard(node);
+        stores.history.noteSilence(node);
+      }
+      if (outcome === undefined || !(outcome.isDone || outcome.isCorrupt)) return "failed";
+      isCorrupt ||= !outcome.isDone;
+      pending.nodes.delete(outcome.node);
+      if (pending.nodes.size === stripe.m) pending.lagsSinceMs = runtime.clock.monotonicMs();
     }
-    return true;
+    return isCorrupt ? "corrupt" : "stored";
   }
 
   /** A nearly full holder asks writers to wait while it looks for space. Copies would need even more of that space. */
@@ -188,38 +216,37 @@ export class DirectPut implements StoringChunk {
     const { runtime, stores } = this.#ports;
     const { chunk, owner, configuration } = this.#put;
     const outcomes = new EventQueue<Outcome>(runtime.timers);
-    const replicas = replicasOf(configuration);
-    for (const node of replicas) {
+    const pending = this.#pending("stripe", replicasOf(configuration));
+    for (const node of pending.nodes) {
       stores.record(node, configuration, { chunk, path: owner, stripe, ticket, shardsMatchChunk: true }).then(
-        (isDone) => this.#noteOutcome(outcomes, { node, isDone }),
+        (isDone) => outcomes.push({ node, isDone }),
         (error: unknown) => outcomes.push({ node, isDone: false, error }),
       );
     }
-    const [pending, recorded] = [new Set(replicas), new Set<NodeNumber>()];
-    let lagsSinceMs = Number.POSITIVE_INFINITY;
-    while (pending.size > 0) {
-      const outcome = await this.#next(outcomes, pending, lagsSinceMs);
+    const recorded = new Set<NodeNumber>();
+    while (pending.nodes.size > 0) {
+      const outcome = await this.#next(outcomes, pending);
       if (outcome === undefined) return false;
-      pending.delete(outcome.node);
+      pending.nodes.delete(outcome.node);
       if (outcome.isDone) recorded.add(outcome.node);
       if (reaches(configuration, writeNeed, recorded)) return true;
-      lagsSinceMs = Math.min(lagsSinceMs, runtime.clock.monotonicMs());
+      pending.lagsSinceMs = Math.min(pending.lagsSinceMs, runtime.clock.monotonicMs());
     }
     return false;
   }
 
-  #noteOutcome(outcomes: EventQueue<Outcome>, outcome: Outcome): void {
-    if (outcome.isDone) this.#ports.limits.holderHistory.noteAnswer(outcome.node);
-    outcomes.push(outcome);
+  #pending(kind: WriteKind, nodes: readonly NodeNumber[]): Pending {
+    return {
+      kind,
+      nodes: new Set(nodes),
+      sentAtMs: this.#ports.runtime.clock.monotonicMs(),
+      lagsSinceMs: Number.POSITIVE_INFINITY,
+    };
   }
 
-  /** The next outcome, or undefined if the pending nodes are given up. They lag behind the others since `lagsSinceMs`. */
-  async #next(
-    outcomes: EventQueue<Outcome>,
-    pending: ReadonlySet<NodeNumber>,
-    lagsSinceMs: number,
-  ): Promise<Outcome | undefined> {
-    const leftMs = (): number => this.#deadlineMs(pending, lagsSinceMs) - this.#ports.runtime.clock.monotonicMs();
+  /** The next outcome, or undefined if the pending nodes are given up. */
+  async #next(outcomes: EventQueue<Outcome>, pending: Pending): Promise<Outcome | undefined> {
+    const leftMs = (): number => this.#deadlineMs(pending) - this.#ports.runtime.clock.monotonicMs();
     let outcome = await outcomes.next(Math.max(0, leftMs()));
     while (outcome === undefined && leftMs() > 0) outcome = await outcomes.next(leftMs());
     if (outcome?.error === undefined) return outcome;
@@ -227,11 +254,11 @@ export class DirectPut implements StoringChunk {
     throw outcome.error;
   }
 
-  /** When the pending nodes are given up, monotonic. Each shard that they store for other chunks postpones it. */
-  #deadlineMs(pending: ReadonlySet<NodeNumber>, lagsSinceMs: number): number {
+  /** When the pending nodes are given up, monotonic. Each earlier request that they answer postpones it. */
+  #deadlineMs({ kind, nodes, sentAtMs, lagsSinceMs }: Pending): number {
     const latestMs = lagsSinceMs + LAG_MS_MAX;
     if (this.#savesSpace) return latestMs;
-    const answeredAtMs = Math.min(...[...pending].map((node) => this.#ports.limits.holderHistory.answeredAtMs(node)));
-    return Math.min(latestMs, Math.max(lagsSinceMs, answeredAtMs) + SILENCE_MS);
+    const progressAtMs = Math.min(...[...nodes].map((node) => this.#ports.stores.history.progressAtMs(node, kind, sentAtMs)));
+    return Math.min(latestMs, Math.max(lagsSinceMs, progressAtMs) + SILENCE_MS);
   }
 }

@@ -6,7 +6,6 @@ import { limitToBudget, processMemoryBytes } from "../../core/base/memory/memory
 import { CHUNK_MEMORY_WAIT_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { DownloadMemory } from "./download-memory.ts";
-import { HolderHistory } from "./holder-history.ts";
 import { UploadMemory } from "./upload-memory.ts";
 import { WholeChunks } from "./whole-chunks.ts";
 
@@ -29,7 +28,6 @@ export class TransferLimits {
   readonly sending = new Semaphore(CHUNKS_SENT_MAX * SLOTS_PER_CHUNK);
   /** Memory for the parity of chunks that are written as shards. `sending` limits how much of it is in use. */
   readonly parityBuffers = new BufferPool(limitToBudget("spareBuffers", PARITY_KEPT_BYTES_MAX));
-  readonly holderHistory: HolderHistory;
   readonly memory: UploadMemory;
   readonly downloads: DownloadMemory;
   readonly wholeChunks: WholeChunks;
@@ -38,7 +36,6 @@ export class TransferLimits {
 
   /** `uploadWaitMs` limits how long an upload waits for memory. By default, it waits until the others have sent their chunks. */
   constructor({ timers, clock }: Runtime, uploadWaitMs?: number) {
-    this.holderHistory = new HolderHistory(clock);
     this.memory = new UploadMemory(timers, uploadWaitMs);
     this.downloads = new DownloadMemory({ clock, timers });
     this.wholeChunks = new WholeChunks(timers, this.downloads.bytesMax);

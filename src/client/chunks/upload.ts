@@ -161,7 +161,7 @@ export async function sendChunk(
     throw error;
   }
   const toPut = { ...chunk, configuration };
-  const target = shardTargetOf(holder.map, { stores, runtime, limits }, toPut, savesSpace);
+  const target = shardTargetOf(holder.map, stores, toPut, savesSpace);
   const put =
     target === undefined ? new ChunkPut(stores, runtime, toPut) : new DirectPut({ stores, runtime, limits }, toPut, target);
   put.durable.then(sent, sent);

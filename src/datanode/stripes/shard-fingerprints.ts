@@ -4,7 +4,6 @@
  */
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { ParityFingerprint } from "../../core/erasure/parity-fingerprint.ts";
-import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
 import type { VouchedParity } from "../../core/wire/messages.ts";
 import type { ShardName } from "../../core/wire/stripe.ts";
 
@@ -29,9 +28,10 @@ export class ShardFingerprints {
   async *receive(shard: ShardName, key: Promise<string>, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const fingerprint = new ParityFingerprint(await key);
     for await (const piece of body) {
-      // The store refuses a body that is too long.
-      if (fingerprint.sizeBytes + piece.length <= CHUNK_BYTES_MAX) fingerprint.update(piece);
+      // The piece may be the writer's own memory, so this follows its write and its checksum. They refuse a body that is too
+      // long.
       yield piece;
+      fingerprint.update(piece);
     }
     this.#known.set(shard, { key: await key, vouched: { fingerprint: fingerprint.value, sizeBytes: fingerprint.sizeBytes } });
   }

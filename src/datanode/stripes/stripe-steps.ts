@@ -12,13 +12,13 @@ import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts"
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { isSameCode } from "../../core/cluster/capacity/storage.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
 import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
-import type { ChunkAt, Stripe } from "../../core/wire/messages.ts";
+import { type ChunkAt, NodeState, type Stripe } from "../../core/wire/messages.ts";
 import {
   awaitsScrub,
   checksumOfShard,
@@ -38,7 +38,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
-import { asUnchecked, type WriterStripes, withMarks } from "./writer-stripes.ts";
+import { asUnchecked, type Verdict, type WriterStripes, withMarks } from "./writer-stripes.ts";
 
 export interface StripeStepsParts {
   readonly repairSpace: RepairSpace;
@@ -146,7 +146,7 @@ export class StripeSteps {
         await this.#unassignMissing(attempt, recorded, await holders.vouchAll(chunk, stripe, stripe.holders, true));
       throw error;
     });
-    if (verdict === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
+    if (verdict === "restore-copy") await this.#giveUp(attempt, row, recorded);
     else if (verdict !== "wait") await this.#record(attempt, withMarks(stripe, verdict), false);
   }
 
@@ -171,21 +171,39 @@ export class StripeSteps {
   }
 
   async #checkForScrub(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<number> {
-    const { maps, writerStripes } = this.#parts;
+    const { holders, maps, writerStripes } = this.#parts;
     const { chunk, stripe } = recorded;
-    const verdict = await writerStripes.check(chunk, stripe).catch(async (error: unknown) => {
+    const isAway = (node: NodeNumber): boolean => !holders.isUp(node) || nodeOf(maps.map, node).state === NodeState.DOWN;
+    const check = async (): Promise<Verdict> => {
+      // Otherwise the scrub would wait for a frozen DataNode once for each stripe.
+      const away = [...stripe.holders, ...this.#replicasOf(chunk)].find(isAway);
+      if (away !== undefined) throw noAnswerError(away);
+      return await writerStripes.check(chunk, stripe);
+    };
+    const verdict = await check().catch(async (error: unknown) => {
       if (isOperatingFailure(error)) await this.#record(attempt, { ...stripe, unchecked: true }, false);
       throw error;
     });
     if (verdict === "wait") return 0;
-    if (verdict === "restore-copy") {
-      // The shards may not be the chunk, so all replicas must stop serving ranges of them, even if no copy can be made.
-      await this.#record(attempt, asUnchecked(stripe), false);
-      for (const node of replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))))
-        if (node !== maps.self) writerStripes.askToCheckAgain(node, chunk);
-      await this.#restoreCopy(attempt, row, recorded);
-    } else await this.#record(attempt, withMarks(stripe, verdict), false);
+    if (verdict === "restore-copy") await this.#giveUp(attempt, row, recorded);
+    else await this.#record(attempt, withMarks(stripe, verdict), false);
     return row.sizeBytes;
+  }
+
+  /**
+   * Turns a writer's stripe that has failed its check into a copy. The shards may not be the chunk, so all replicas must stop
+   * serving ranges of them, even if no copy can be made (P68).
+   */
+  async #giveUp(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
+    const { maps, writerStripes } = this.#parts;
+    if (recorded.stripe.parityChecked) await this.#record(attempt, asUnchecked(recorded.stripe), false);
+    for (const node of this.#replicasOf(row.chunk)) if (node !== maps.self) writerStripes.askToCheckAgain(node, row.chunk);
+    await this.#restoreCopy(attempt, row, recorded);
+  }
+
+  #replicasOf(chunk: ChunkId): readonly NodeNumber[] {
+    const { map } = this.#parts.maps;
+    return replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)));
   }
 
   /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */

@@ -65,6 +65,8 @@ export type Verdict = { readonly chunkDigest: string } | { readonly parityChecke
 interface Stored {
   readonly node: NodeNumber;
   readonly stripe: Stripe | undefined;
+  /** False if it has found that its stripe does not give the chunk. */
+  readonly isHeld: boolean;
 }
 
 export class WriterStripes {
@@ -138,15 +140,18 @@ export class WriterStripes {
    */
   async check(chunk: ChunkId, stripe: Stripe): Promise<Verdict> {
     const { maps } = this.#parts;
-    const others = await this.#storedElsewhere(chunk);
+    const stored = await this.#storedElsewhere(chunk);
+    const others = stored.filter(({ isHeld }) => isHeld);
     if (others.some((other) => other.stripe === undefined || !hasSameShards(other.stripe, stripe))) return "restore-copy";
     // A result applies only to the holders whose shards were read, and only while that replica has kept them from being deleted.
     const isChecked = ({ stripe: other }: Stored): boolean => !other?.unchecked && Bun.deepEquals(other?.holders, stripe.holders);
     const results = others.filter(isChecked).flatMap((other) => other.stripe ?? []);
     const chunkDigest = results.find((result) => result.chunkDigest)?.chunkDigest;
     if (chunkDigest) return { chunkDigest };
-    // A stripe that was taken over needs no more than the others have. One with this mark is here because a scrub wants it read.
-    if (!stripe.parityChecked && !stripe.chunkDigest && results.some(awaitsScrub)) return { parityChecked: true };
+    // A stripe that was taken over needs no more than the others have, unless one of them has doubts. A stripe with this mark is
+    // here because a scrub wants it read.
+    const isUndisputed = results.length > 0 && stored.every((other) => other.isHeld && other.stripe?.parityChecked);
+    if (!stripe.parityChecked && !stripe.chunkDigest && isUndisputed) return { parityChecked: true };
     const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
     // A check that is due does not wait for the scrub of another replica.
     const readers = others.filter((other) => awaitsScrub(stripe) || !awaitsScrub(other.stripe ?? stripe));
@@ -196,7 +201,9 @@ export class WriterStripes {
    * @throws QdfsError if there is one, or if a replica does not answer
    */
   async requireNoneElsewhere(chunk: ChunkId): Promise<void> {
-    const others = (await this.#storedElsewhere(chunk)).filter(({ stripe }) => stripe !== undefined && isWritersStripe(stripe));
+    const others = (await this.#storedElsewhere(chunk)).filter(
+      ({ stripe, isHeld }) => isHeld && stripe !== undefined && isWritersStripe(stripe),
+    );
     for (const { node } of others) this.askToCheckAgain(node, chunk);
     if (others.length > 0) throw new QdfsError("WRONG_STATE", "other replicas, which turn direct shards into copies first");
   }
@@ -239,7 +246,7 @@ export class WriterStripes {
     const ask = async (node: NodeNumber): Promise<Stored[]> => {
       const { inspected } = await peers.call(node, configuration.number, { inspect: { chunk } }, CONTROL_CALL_MS);
       if (!inspected) throw new QdfsError("NODE_SILENT", `${nodeName(node)} does not say how it stores a chunk`);
-      return inspected.held ? [{ node, stripe: inspected.stripe ?? undefined }] : [];
+      return inspected.held || inspected.stripe ? [{ node, stripe: inspected.stripe ?? undefined, isHeld: inspected.held }] : [];
     };
     const others = replicasOf(configuration).filter((node) => node !== maps.self);
     return (await Promise.all(others.map(ask))).flat();

@@ -330,7 +330,7 @@ function weightsOf(recipe: Recipe, index: number): Partial<typeof OPERATION_WEIG
   return garbage ? GARBAGE_WEIGHTS : OPERATION_WEIGHTS;
 }
 
-/** Only full chunks are written as shards, so most contents of a recipe with direct shards have no short last chunk. */
+/** A short chunk is not always written as shards, so most contents of a recipe with direct shards have no short last chunk. */
 function chunkedBytesOf(random: Random, { directShards }: Recipe): number {
   if (directShards && random.unit() < 0.8) return between(random, 1, 3) * CHUNK_SIZE_BYTES;
   return between(random, INLINE_LIMIT_BYTES + 1, 3 * CHUNK_SIZE_BYTES);

@@ -76,6 +76,12 @@ test("a direct put is checked before its acknowledgement, and no shard is read f
   expect(await read()).toEqual(BYTES);
 });
 
+test("the short last chunk of a file or part is written as shards, too", async () => {
+  await start();
+  await cluster.until(client.put("/f", Buffer.concat([BYTES, BYTES.subarray(0, 2_000)])));
+  expect([copies(), names().length]).toEqual([0, 2 * 4]);
+});
+
 test("a writer whose parity has a wrong bit is refused, and sends copies", async () => {
   await start();
   using _fault = flipParity(1);
@@ -90,6 +96,18 @@ test("a writer that saves space encodes the chunk again instead", async () => {
   await put(client.savingSpace());
   expect([states(), copies()]).toEqual([thrice("awaits the scrub"), 0]);
   expect(await read()).toEqual(BYTES);
+});
+
+test("a writer that saves space encodes the chunk again if a bit flips after a shard was hashed", async () => {
+  await start();
+  const { put: send } = ChunkStores.prototype;
+  let sent = 0;
+  using _fault = spyOn(ChunkStores.prototype, "put").mockImplementation(function (node, name, owner, bytes, ...rest) {
+    if (++sent === 4) bytes[5] ^= 1;
+    return send.call(this, node, name, owner, bytes, ...rest);
+  });
+  await put(client.savingSpace());
+  expect([states(), copies()]).toEqual([thrice("awaits the scrub"), 0]);
 });
 
 test("a put fails if a bit flips in the chunk after its checksum was computed", async () => {
@@ -225,6 +243,7 @@ async function stripeOfOtherBytes() {
   expect(states()).toEqual(thrice("awaits the scrub"));
   return {
     first: cluster.member(writer.replicas[0]),
+    last: cluster.member(writer.replicas[2]),
     row: { chunk: writer.chunk, owner: LIARS_FILE, checksum, sizeBytes: 4096 },
   };
 }
@@ -237,28 +256,65 @@ test("the first scrub reports shards that give other bytes than their chunk's ch
   expect(stripes().map(({ stripe }) => [stripe.unchecked, Boolean(stripe.parityChecked)])).toEqual(thrice([true, false]));
 });
 
+test("a replica that has missed the news of a wrong stripe gets it from another, and passes its own result to none", async () => {
+  const { first, last } = await stripeOfOtherBytes();
+  spyOn(last.node.stripes.writers, "checkAgain").mockImplementationOnce(async () => {});
+  scrub([first]);
+  cluster.runtime.advance(20_000);
+  expect(stripes().map(({ stripe }) => [stripe.unchecked, Boolean(stripe.parityChecked)])).toEqual(thrice([true, false]));
+});
+
+test("the scrub does not wait for a frozen DataNode once for each new stripe", async () => {
+  await start();
+  await cluster.until(client.put("/f", Buffer.concat(Array(30).fill(BYTES))));
+  cluster.member(4).proc.freeze();
+  cluster.runtime.advance(20_000);
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  scrub([cluster.member(1)]);
+  expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(10_000);
+});
+
 test("shards that await the scrub count as intact only if they give their chunk", async () => {
   const { first, row } = await stripeOfOtherBytes();
   expect(await cluster.until(first.node.stripes.steps.hasIntactShards(row))).toBe(false);
 });
 
-/** Delays the shards for dn-3. `delayMsOf` gets the number of the shard. */
-function delayShards(delayMsOf) {
-  const { put } = ChunkStores.prototype;
-  let sent = 0;
-  return spyOn(ChunkStores.prototype, "put").mockImplementation(async function (node, name, ...rest) {
-    if (node === 3 && isShardName(name)) await sleep(cluster.runtime.timers, delayMsOf(sent++));
-    return await put.call(this, node, name, ...rest);
+/** Delays the next writes of files on dn-3. `delayMsOf` gets the number of the write. */
+function delayWrites(delayMsOf) {
+  const { files } = cluster.member(3);
+  const write = files.write.bind(files);
+  let count = 0;
+  return spyOn(files, "write").mockImplementation(async (...request) => {
+    await sleep(cluster.runtime.timers, delayMsOf(count++));
+    return await write(...request);
   });
+}
+
+async function timedPut(path, bytes = BYTES) {
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  await cluster.until(client.put(path, bytes));
+  return cluster.runtime.clock.monotonicMs() - beganMs;
 }
 
 test("a holder that is seconds behind gets its shards, as long as it keeps storing some", async () => {
   await start();
   const { clock } = cluster.runtime;
   const beganMs = clock.monotonicMs();
-  using _queue = delayShards((number) => beganMs + 2_000 * (number + 1) - clock.monotonicMs());
+  using _queue = delayWrites((number) => beganMs + 1_200 * (number + 1) - clock.monotonicMs());
   await cluster.until(client.put("/f", Buffer.concat(Array(8).fill(BYTES))));
   expect([copies(), names().length]).toEqual([0, 8 * 4]);
+});
+
+test("one stuck shard does not hold its put for long, although its holder stores later ones", async () => {
+  await start();
+  using _stuck = delayWrites((number) => (number === 0 ? 3_600_000 : 0));
+  let isDone = false;
+  void client.put("/f", BYTES).then(() => (isDone = true));
+  for (let second = 0; second < 4; second += 1) {
+    cluster.runtime.advance(1_000);
+    await timedPut(`/g${second}`);
+  }
+  expect(isDone).toBe(true);
 });
 
 test("a scan for unneeded shards spares those of a writer at first, and deletes them if no stripe follows", async () => {
@@ -271,16 +327,20 @@ test("a scan for unneeded shards spares those of a writer at first, and deletes 
   expect(cluster.runtime.advanceUntil(() => names().length === 0, 30_000)).toBe(true);
 });
 
-test("a frozen holder delays one put by less than three seconds, and the next one not at all", async () => {
+test("a holder whose disk is frozen delays one put by less than three seconds, and no later one, until it works again", async () => {
   await start();
-  using _frozen = delayShards(() => 3_600_000);
-  const tookMs = async (path) => {
-    const beganMs = cluster.runtime.clock.monotonicMs();
-    await cluster.until(client.put(path, Buffer.concat(Array(8).fill(BYTES))));
-    return cluster.runtime.clock.monotonicMs() - beganMs;
+  const frozen = delayWrites(() => 3_600_000);
+  expect(await timedPut("/f", Buffer.concat(Array(4).fill(BYTES)))).toBeWithin(2_000, 3_000);
+  const putFor = async (seconds, name) => {
+    for (let second = 0; second < seconds; second += 2) {
+      expect(await timedPut(`/${name}${second}`)).toBeLessThan(200);
+      cluster.runtime.advance(2_000);
+    }
   };
-  expect(await tookMs("/f")).toBeWithin(2_000, 3_000);
-  expect(await tookMs("/g")).toBeLessThan(200);
+  await putFor(24, "g");
+  frozen.mockRestore();
+  await putFor(24, "h");
+  expect(states()).toContain("awaits the scrub");
 });
 
 test("a read that has waited for a shard does not make the next put send copies", async () => {

@@ -189,8 +189,8 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/client/chunks/direct-put.ts", FINGERPRINTS_TEST, [
     [
       "a writer sends shards of a chunk that has changed in its memory (P68)",
-      "shardsMatchChunk(encoded, bytes) && ",
-      "",
+      "shardsMatchChunk(encoded, bytes) ?",
+      "bytes.length > 0 ?",
       "flips in the chunk",
     ],
   ]),
