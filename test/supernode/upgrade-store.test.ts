@@ -1,5 +1,6 @@
 /** How a store gets the highest level: at its founding, or by the administrator's command, and in no other way (P45). */
 import { expect, test } from "bun:test";
+import { upgradeStore } from "../../src/client/admin/upgrade-store.ts";
 import { STORE_LEVEL, storeLevelOf, withFeature } from "../../src/core/cluster/levels/store-level.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { refusal, ScriptedCluster } from "./scripted-cluster.ts";
@@ -41,6 +42,16 @@ test("the command names all older DataNodes, also one that is down, and also in 
       /^WRONG_STATE: store level 6 needs a newer qdfs on dn-1 and dn-3/,
     );
   expect(storeLevelOf(cluster.superNode.map)).toBe(0);
+});
+
+test("the refusal says what to do about an older server that is gone for good", async () => {
+  const cluster = await ScriptedCluster.of(3);
+  await cluster.join(cluster.node(2), { storeLevel: 5 });
+  const holder = { map: cluster.superNode.map, refreshAnew: async () => {} };
+  expect(await upgradeStore({ holder }, {}, false).catch((error) => error)).toMatchObject({
+    code: "WRONG_STATE",
+    details: { nodes: ["dn-2"], hint: expect.stringMatching(/^upgrade and start .* gone for good.*`qdfs replace`/) },
+  });
 });
 
 test("a supervised store is founded at the highest level, also after a restart, and one of separate servers is not", async () => {

@@ -108,7 +108,8 @@ export function serversBlockingUpgrade(map: ClusterMap, { supernodes = [] }: Sta
 export function upgradeRefusal(level: number, servers: readonly string[]): QdfsError {
   const why = `store level ${level} needs a newer qdfs on ${andList(servers)}`;
   const hint =
-    "upgrade and start these servers, and then run the command again. A server that is down counts with its last release";
+    "upgrade and start these servers, and then run the command again. A server that is down counts with its last release. " +
+    "If one is gone for good, first use `qdfs replace` or `qdfs remove --dead`; `qdfs doctor` prints the right command";
   return new QdfsError("WRONG_STATE", `${why}. Nothing was changed`, { nodes: servers, hint });
 }
 
