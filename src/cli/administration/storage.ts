@@ -2,6 +2,7 @@
 import type { Client } from "../../client/client.ts";
 import { formatStoragePlan, formatStorageStatus } from "../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../core/wire/messages.ts";
+import { declineDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
 import type { Progress } from "./wait.ts";
 
 /** Prints the erasure code's space savings and fault tolerance, and then sets it. @throws QdfsError like Client.setStorage */
@@ -13,7 +14,10 @@ export async function setStorage(
   const plan = await client.setStorage({ ...request, dryRun: true });
   const accepted = plan.risk !== "" && request.acceptRisk ? [`accepted: ${plan.risk}`] : [];
   say([...formatStoragePlan(plan, client.map.policy.n), ...accepted].join("\n"));
-  return await client.setStorage(request);
+  const reply = await client.setStorage(request);
+  if (request.directShards === false)
+    await declineDirectShards(client, (await import("../../adapters/runtime/runtime.ts")).realRuntime("quiet"));
+  return reply;
 }
 
 export const STORAGE_PROGRESS: Progress = { lines: ({ storage }) => formatStorageStatus(storage), shownBy: "qdfs storage" };

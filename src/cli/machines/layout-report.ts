@@ -5,6 +5,7 @@ import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
 import { formatLayout } from "../../core/views/layout.ts";
 import { layoutOf } from "../../core/views/layout-figures.ts";
+import { shouldOfferDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../administration/newest-map.ts";
 import type { StartedCluster } from "../serve/startup-hooks.ts";
 
@@ -22,8 +23,11 @@ export async function describeLayout(
     try {
       for (const isLate = deadline(runtime.clock, REPORTS_MS); ; await Bun.sleep(POLL_MS)) {
         const status = await client.status({ eventual: true });
-        const layout = layoutOf(await newestMap(client, status), status);
-        if (layout !== undefined || isLate() || signal.aborted) return formatLayout(layout, variables);
+        const map = await newestMap(client, status);
+        const layout = layoutOf(map, status);
+        if (layout === undefined && !isLate() && !signal.aborted) continue;
+        const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
+        return formatLayout(layout, { code: map.storage, offersDirectShards, variables });
       }
     } finally {
       await client.close();

@@ -192,6 +192,8 @@ export interface Observations {
   readonly mirrors?: readonly MirrorStatus[] | undefined;
   /** The targets of `qdfs backup --to`. Undefined: unknown. */
   readonly backups?: readonly BackupStatus[] | undefined;
+  /** The store has a code without direct shards, and its owner has not turned them off. Only the web console reads this. */
+  readonly offersDirectShards?: boolean | undefined;
   readonly provisionProblems?: readonly ProvisionProblem[] | undefined;
   readonly provisionDrift?: ProvisionDrift | undefined;
 }

@@ -1,10 +1,19 @@
 /** Describes the usable space and the fault tolerance of a cluster, for its first start and for `qdfs storage`. */
 import { formatMany, formatSize } from "../base/units.ts";
-import { codeCommand, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
+import { codeCommand, DIRECT_SHARDS_GAIN, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
+import type { Code } from "../cluster/capacity/storage.ts";
 import type { Layout } from "./layout-figures.ts";
 
-/** `variables` precedes the suggested command, if that needs some to reach the store. */
-export function formatLayout(layout: Layout | undefined, variables = ""): readonly string[] {
+export interface AdviceContext {
+  /** The erasure code in force, if there is one. */
+  readonly code?: Code | null | undefined;
+  /** Whether to suggest direct shards for that code. */
+  readonly offersDirectShards?: boolean;
+  /** What precedes a suggested command, if that needs some variables to reach the store. */
+  readonly variables?: string;
+}
+
+export function formatLayout(layout: Layout | undefined, context: AdviceContext = {}): readonly string[] {
   if (layout === undefined)
     return ["the usable space and the number of disks that may fail are unknown until all DataNodes are up"];
   const { dataNodes, fileSystems, rawBytes, usableBytes, failuresWithoutLoss, failuresWithoutOutage, moreSpace } = layout;
@@ -19,12 +28,15 @@ export function formatLayout(layout: Layout | undefined, variables = ""): readon
       ? ["more disks may fail once all large files have their full number of spare shards or copies"]
       : []),
   ];
-  if (moreSpace === null) return lines;
-  const drain = moreSpace.k + moreSpace.m === dataNodes ? ", and a disk can be drained only after another is added" : "";
-  return [
-    ...lines,
-    `to make ${space(moreSpace.usableBytes)} usable for large files, run: ${variables}${codeCommand(moreSpace)}`,
-    `with that erasure code, large writes take more CPU time${drain}`,
-    SNAPSHOT_CAVEAT,
-  ];
+  const { code, offersDirectShards, variables = "" } = context;
+  const advice = code && offersDirectShards ? [`${DIRECT_SHARDS_GAIN}. To use them, run: ${variables}${codeCommand(code)}`] : [];
+  if (moreSpace !== null) {
+    const costs = [
+      ...(code ? [] : ["large writes take more CPU time"]), // That is true only in comparison with copies.
+      ...(moreSpace.k + moreSpace.m === dataNodes ? ["a disk can be drained only after another is added"] : []),
+    ];
+    advice.push(`to make ${space(moreSpace.usableBytes)} usable for large files, run: ${variables}${codeCommand(moreSpace)}`);
+    if (costs.length > 0) advice.push(`with that erasure code, ${costs.join(", and ")}`);
+  }
+  return advice.length === 0 ? lines : [...lines, ...advice, SNAPSHOT_CAVEAT];
 }

@@ -90,6 +90,8 @@ const Stored = v.looseObject({
   /** The salts of the digests in restore-record.ts. They are here because 0.6.0 hides only this register from readers. */
   restoreSalts: v.optional(v.array(v.string())),
   starts: v.optional(StoredStarts),
+  /** A start or `qdfs storage set` has had `--no-direct-shards` (direct-shards-offer.ts). */
+  hasDeclinedDirectShards: v.optional(v.boolean()),
 });
 export type ProvisionRecord = v.InferOutput<typeof Stored>;
 

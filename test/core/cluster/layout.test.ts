@@ -88,7 +88,22 @@ test("nothing is promised while a DataNode is down", () => {
 });
 
 test("a code is suggested with direct shards, and with what they mean for snapshots", () => {
-  const lines = formatLayout(layout("abcd"), "QDFS_SERVER_DIR=/a ").join("\n");
+  const lines = formatLayout(layout("abcd"), { variables: "QDFS_SERVER_DIR=/a " }).join("\n");
   expect(lines).toMatch(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards\n.*\n.*disk snapshot can lose/);
   expect(formatLayout(layout("abc")).join()).not.toContain("snapshot");
+});
+
+test("a better code is said to take more CPU time only if the store has copies", () => {
+  const code = { k: 2, m: 2 };
+  expect(formatLayout(layout("abcdef")).join()).toContain("more CPU time, and a disk can be drained");
+  const text = formatLayout(layout("abcdef", { code }), { code }).join("\n");
+  expect(text).toContain("storage set 4+2 --direct-shards\nwith that erasure code, a disk can be drained");
+  expect(formatLayout(layout("abcdefg", { code }), { code }).join()).not.toContain("with that erasure code");
+});
+
+test.each(["abcd", "aaaa", "abcdef"])("direct shards are offered for the code in force on the disks %s", (devices) => {
+  const code = { k: 2, m: 2 };
+  const lines = formatLayout(layout(devices, { code }), { code, offersDirectShards: true, variables: "QDFS_SERVER_DIR=/a " });
+  expect(lines).toContainEqual(expect.stringMatching(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards$/));
+  expect(lines.filter((line) => line.includes("disk snapshot"))).toHaveLength(1);
 });

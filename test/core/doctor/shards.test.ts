@@ -130,3 +130,15 @@ test("the console suggests a code with direct shards before anything is stored",
   ]);
   for (const world of [{ nodes: 3 }, { nodes: 5, dead: [5] }]) expect(advice(world)).toEqual([]);
 });
+
+test("the console offers direct shards for the code in force, unless they are on or declined, or a DataNode is down", () => {
+  const advice = (offersDirectShards: boolean, directShards = false, world: World = {}) => {
+    const { map, ...rest } = coded(world);
+    const { findings } = statusOf({ ...rest, map: { ...map, storage: { ...map.storage, directShards } }, offersDirectShards });
+    return findings.filter(({ what }) => what.startsWith("Direct shards would"));
+  };
+  expect(advice(true)).toMatchObject([
+    { details: [expect.stringContaining("disk snapshot")], fixes: [{}, { command: "qdfs storage set 4+2 --direct-shards" }] },
+  ]);
+  expect([advice(false), advice(true, true), advice(true, false, { dead: [5] })]).toEqual([[], [], []]);
+});

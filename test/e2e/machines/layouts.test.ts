@@ -54,6 +54,16 @@ test.if(WITH_MACHINES)("the code that a first start on another port suggests is 
   expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2", directShards: true }]);
 });
 
+test.if(WITH_MACHINES)("a first start with only a code offers direct shards, until the owner declines them", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 4);
+  const offer = /run: qdfs storage set 2\+2 --direct-shards\n.*a disk snapshot can lose/;
+  expect((await store.boot("--storage", "2+2")).log()).toMatch(offer);
+  expect(await store.machine.ok(["storage"])).toMatch(offer);
+  await store.machine.ok(["storage", "set", "2+2", "--no-direct-shards"]);
+  expect(await store.machine.ok(["storage"])).not.toContain("direct");
+});
+
 test.if(WITH_MACHINES)("a store with five SuperNodes goes back to 0.8.0, with or without preparation", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 5);

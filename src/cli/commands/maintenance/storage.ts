@@ -18,6 +18,7 @@ import {
   schemeRow,
 } from "../../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
+import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
 import { STORAGE_PROGRESS, setStorage } from "../../administration/storage.ts";
@@ -62,17 +63,18 @@ class StorageShowCommand extends ClientCommand {
     const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
     const layout = layoutOf(map, status);
     const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
+    const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
     const words = [
       `${formatScheme(scheme)}${sharesDisks && scheme.survivesDisks > 0 ? " if each DataNode has its own disk" : ""}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),
       ...formatWaitingCopies(scheme, status.storage),
-      ...formatLayout(layout),
+      ...formatLayout(layout, { code: map.storage, offersDirectShards }),
       ...(fitting && (layout === undefined || sharesDisks)
         ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`, SNAPSHOT_CAVEAT]
         : []),
-    ];
+    ].filter((line, index, all) => line !== SNAPSHOT_CAVEAT || index === all.lastIndexOf(line));
     const fields = {
       settled: isSettled(status),
       status: status.storage ? { uncheckedBytes: 0, droppingBytes: 0, ...status.storage } : null,
@@ -99,6 +101,7 @@ class StorageSetCommand extends ClientCommand {
 
       With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
       This is the cheapest way to use a code, but ${SNAPSHOT_CAVEAT}.
+      \`qdfs storage\` and the web console suggest direct shards for the code in force, until you give --no-direct-shards.
 
       The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
       a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of

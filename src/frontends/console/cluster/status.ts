@@ -3,6 +3,7 @@
 import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
+import { DIRECT_SHARDS_GAIN } from "../../../core/cluster/capacity/code-advice.ts";
 import { diskBytesPerByte, formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
 import { canHoldBytes, totalSpaceOf } from "../../../core/cluster/capacity/total-space.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
@@ -135,9 +136,14 @@ function shownSuperNodes({ status }: Observations): Status["superNodes"] {
 }
 
 /** The doctor suggests a code only once much is stored. The console does so from the start, as `qdfs storage` does. */
-function withCodeAdvice(findings: readonly DoctorFinding[], { map, status }: Observations): readonly DoctorFinding[] {
+function withCodeAdvice(findings: readonly DoctorFinding[], observations: Observations): readonly DoctorFinding[] {
+  const { map, status, offersDirectShards } = observations;
   // A change of the storage is no advice for a cluster that has a problem.
-  if (map.storage || !status || !isHealthy(findings) || findings.some(({ kind }) => kind === "code-fits")) return findings;
+  if (!status || !isHealthy(findings) || findings.some(({ kind }) => kind === "code-fits")) return findings;
+  if (map.storage)
+    return offersDirectShards && !map.storage.directShards
+      ? [...findings, codeFinding(map.storage, DIRECT_SHARDS_GAIN)]
+      : findings;
   const { moreSpace, usableBytes = 0 } = layoutOf(map, status) ?? {};
   if (!moreSpace) return findings;
   const gain = `${formatSize(moreSpace.usableBytes)} usable for large files, instead of ${formatSize(usableBytes)}`;

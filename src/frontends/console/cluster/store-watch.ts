@@ -7,6 +7,7 @@ import type { Observations } from "../../../core/doctor/observations.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { BackgroundRead } from "../../buckets/background-read.ts";
 import { readBackups } from "../../buckets/backup-status.ts";
+import { shouldOfferDirectShards } from "../../buckets/direct-shards-offer.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
 import { examineSettings } from "./examine-settings.ts";
 
@@ -21,6 +22,7 @@ export class StoreWatch {
   readonly #mirrors: BackgroundRead<readonly MirrorStatus[]>;
   readonly #backups: BackgroundRead<readonly BackupStatus[]>;
   readonly #settings: BackgroundRead<Partial<Observations>>;
+  readonly #offer: BackgroundRead<boolean>;
   #hasChanged = false;
 
   constructor(runtime: Runtime) {
@@ -28,6 +30,7 @@ export class StoreWatch {
     this.#mirrors = new BackgroundRead(runtime);
     this.#backups = new BackgroundRead(runtime);
     this.#settings = new BackgroundRead(runtime);
+    this.#offer = new BackgroundRead(runtime);
   }
 
   /** Checks the settings again soon, so that a finding ends with its cause. */
@@ -44,10 +47,12 @@ export class StoreWatch {
     void this.#settings.refresh(examine, this.#hasChanged ? 0 : SETTINGS_KNOWN_MS, 0);
     void this.#mirrors.refresh(() => new Mirrors(client, this.#runtime).listIfPossible(), KNOWN_MS, 0);
     void this.#backups.refresh(() => readBackups(client, this.#runtime.clock.wallMs()), KNOWN_MS, 0);
+    void this.#offer.refresh(() => shouldOfferDirectShards(client, client.map), KNOWN_MS, 0);
     return {
       ...this.#settings.latest(3 * SETTINGS_KNOWN_MS)?.value,
       mirrors: this.#mirrors.latest(STALE_MS)?.value,
       backups: this.#backups.latest(STALE_MS)?.value,
+      offersDirectShards: this.#offer.latest(STALE_MS)?.value,
     };
   }
 }
