@@ -13,7 +13,7 @@ import { type ClusterMap, NodeState, type StatusReply } from "../wire/messages.t
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
 import { isListed } from "./launch.ts";
-import type { FileObservations } from "./observations.ts";
+import type { FileObservations, Observations } from "./observations.ts";
 
 export interface Headline {
   readonly severity: Severity;
@@ -32,13 +32,17 @@ export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
   return { severity: "warning", short: "No leader", sentence };
 }
 
-/** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
+/**
+ * `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. `lost`:
+ * the lost versions of the files that alarms name.
+ */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it chooses one of many messages
 export function headline(
   map: ObservedMap,
   up: ReadonlySet<NodeNumber>,
   status: StatusReply | undefined,
   files?: FileObservations,
+  lost: Observations["lost"] = [],
 ): Headline {
   if (map.partitions.length === 0) {
     const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"
@@ -84,6 +88,13 @@ export function headline(
       severity: "critical",
       short: "Chunks missing",
       sentence: `${formatFiles(broken)} cannot be read: chunks are damaged, missing or unreadable.`,
+    };
+  const lostFiles = lost.filter(({ isCurrent }) => isCurrent).length;
+  if (lostFiles > 0)
+    return {
+      severity: "critical",
+      short: "Files damaged",
+      sentence: `${formatFiles(lostFiles)} cannot be read: no DataNode can read an intact copy.`,
     };
   const lostRecords = (files?.damaged?.length ?? 0) + (files?.missing?.length ?? 0);
   if (lostRecords > 0) {

@@ -3,6 +3,8 @@
 import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { headline } from "../../../src/core/doctor/headline.ts";
+import { answering } from "../../../src/core/doctor/observations.ts";
 import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
 import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
 import { someBytes } from "../../client/fakes.ts";
@@ -44,6 +46,9 @@ test.each([
   if (after === "deleted") await cluster.until(client.remove("/f"));
   const found = (await problems()).find(({ kind }) => kind === (after === "left alone" ? "lost-chunks" : "lost-versions"));
   expect(found?.fix).toEqual([expect.stringMatching(/^qdfs scrub /), expect.stringMatching(/^qdfs rm --discard 1 \/f /)]);
+  const seen = await cluster.until(client.examine(10));
+  const { sentence } = headline(seen.map, answering(seen), seen.status, seen.files, seen.lost);
+  expect(sentence.startsWith("1 file cannot be read")).toBe(after === "left alone");
   const status = statusWithoutNames(await cluster.until(client.status()), { role: "reader", prefixes: ["/other"] });
   expect(JSON.stringify(status)).not.toContain("/f");
 

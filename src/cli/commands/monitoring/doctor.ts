@@ -148,7 +148,7 @@ function formatDiagnosis(
   const details = findings.flatMap((finding) => ["", ...findingLines(finding)]);
   const legend = addressLegend(details.join("\n"), map);
   const lines = [
-    headline(map, answering(observations), status, files).sentence,
+    headline(map, answering(observations), status, files, observations.lost).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
     ...(observations.mirrors ?? []).map(formatMirrorLine),

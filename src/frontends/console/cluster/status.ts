@@ -38,7 +38,7 @@ export function statusOf(observations: Observations): Status {
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
   const isSingle = map.nodes.length === 1 && n === 1;
   const findings = (isSingle ? singleNodeFindings : byCause)(withCodeAdvice(diagnose(observations), observations));
-  const said = headline(map, live, status);
+  const said = headline(map, live, status, undefined, observations.lost);
   const backup = shownBackup(observations);
   const died = new Map(
     exposures(map, live).map((exposure) => [
