@@ -15,7 +15,7 @@ const HINTS: Partial<Record<ErrorCode, string>> = {
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
   CHUNKS_MISSING: "run the command again, because data may just have moved. If it still fails, run `qdfs doctor`",
   STORAGE_FULL:
-    "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently. `qdfs doctor` shows other ways to get room",
+    "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently, so do not purge what you want to restore. `qdfs doctor` shows other ways to get room",
   DATA_DIR_LOCKED: adviseOnLock(),
   BUG: "this is a bug in qdfs: please report it, with the output of the same command under QDFS_DEBUG=1",
 };

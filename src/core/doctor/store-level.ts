@@ -21,7 +21,7 @@ const GAINS: readonly Gain[] = [
   {
     feature: "largeInline",
     helps: ({ map }) => map.nodes.length === 1,
-    what: `puts of ${formatRoundSize(INLINE_BYTES_MAX)} to ${formatRoundSize(LARGE_INLINE_BYTES_MAX)} would need one flush instead of four, which makes them faster on a hard disk`,
+    what: `puts of ${formatRoundSize(INLINE_BYTES_MAX)} to ${formatRoundSize(LARGE_INLINE_BYTES_MAX)} would need one flush instead of four, which makes them faster on a hard disk; copies and renames of such files would take space of their own`,
   },
 ];
 

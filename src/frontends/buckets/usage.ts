@@ -42,7 +42,12 @@ export async function usageOf(client: Client, path: Path): Promise<SplitUsage> {
     if (row.why !== "trash" || files === 0) return [row];
     return [
       { ...row, count: row.count - files, sizeBytes: row.sizeBytes - n * storedBytes },
-      { why: "moved", count: files, sizeBytes: n * movedBytes, when: "like the trash, but the new names share these bytes" },
+      {
+        why: "moved",
+        count: files,
+        sizeBytes: n * movedBytes,
+        when: "like the trash, but for large files the new names share these bytes",
+      },
     ];
   });
   const reply = { ...whole, reclaimable };
