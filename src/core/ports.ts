@@ -374,10 +374,12 @@ export interface CachedChunk {
 /** Verified bytes that the kernel holds in its page cache. Each can be taken once, in order. */
 export interface PinnedBytes {
   readonly leftBytes: number;
-  /** Passes as many bytes as possible to the socket with this descriptor, without waiting or copying. Returns how many. */
-  sendTo(socket: number): number;
+  /** Passes up to `bytesMax` bytes to the socket with this descriptor, without waiting or copying. Returns how many. */
+  sendTo(socket: number, bytesMax: number): number;
   /** Takes as many bytes as fit into `target`, and returns that part of it. */
   copyTo(target: Uint8Array): Uint8Array;
+  /** Whether a file was changed in place after the verification. That also changes bytes which a socket has not sent yet. */
+  hasChanged(): boolean;
   /** Drops the bytes that are left. */
   release(): void;
 }

@@ -23,6 +23,8 @@ const TCP_NOTSENT_LOWAT = [6, 25] as const;
 const LAST_DATA_SENT = 11;
 /** The position of `tcpi_bytes_acked`, which takes two words. */
 const BYTES_ACKED = 30;
+/** The position of `tcpi_notsent_bytes`. */
+const NOTSENT_BYTES = 36;
 const SIOCOUTQ = 0x5411;
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
@@ -103,6 +105,12 @@ export function unlimitSocketBuffer(socket: object, buffer: "unsent" | "received
 export function sinceLastSentMs(socket: object): number | undefined {
   const info = new Uint32Array(LAST_DATA_SENT + 1);
   return socketOption("get", socket, TCP_INFO, info) ? info[LAST_DATA_SENT] : undefined;
+}
+
+/** Whether the kernel is known to have transmitted all bytes that were written to this connection. */
+export function hasTransmittedAll(socket: object): boolean {
+  const info = new Uint32Array(NOTSENT_BYTES + 1);
+  return socketOption("get", socket, TCP_INFO, info) && info[NOTSENT_BYTES] === 0;
 }
 
 export interface SendQueue {

@@ -3,9 +3,10 @@
  * are sent only while it holds back none of its own.
  */
 import type { ServerResponse } from "node:http";
+import { QdfsError } from "../../core/base/errors.ts";
 import { KIB, MIB } from "../../core/limits.ts";
 import type { PinChunk, PinnedBytes, Timers } from "../../core/ports.ts";
-import { descriptorOf, sendQueueOf } from "./descriptors.ts";
+import { descriptorOf, hasTransmittedAll, limitSocketBuffer, sendQueueOf, unlimitSocketBuffer } from "./descriptors.ts";
 
 /** The runtime collects smaller writes, and calls back before it has passed them to the kernel. */
 const FLUSHING_BYTES = 32 * KIB;
@@ -17,6 +18,8 @@ const COPIED_BYTES_MAX = MIB;
  */
 export const PINNING_CONNECTIONS_MAX = 32;
 const POLL_MS_MAX = 1000;
+/** The end of a body with pinned bytes is copied. It is larger than the 64 KiB that the kernel puts into one segment. */
+export const TAIL_BYTES: number = 72 * KIB;
 
 /** A connection whose pipes or socket may hold pinned bytes. */
 interface Slot {
@@ -84,21 +87,99 @@ export function write(response: ServerResponse, bytes: Uint8Array): Promise<void
 }
 
 /**
- * Each turn begins with a small copy that the runtime writes. That flushes the headers and earlier pieces, and waits until the
- * socket has room, which only the runtime can do. `onSent` is told of all bytes, and whether they were sent without a copy.
+ * Sends the body of a response. Pinned bytes change if another program truncates or overwrites their file. So a body with such
+ * bytes is completed only after they have been transmitted, and their files have been found unchanged.
  */
-export async function sendPinned(
-  response: ServerResponse,
-  pinned: PinnedBytes,
-  onSent: (sizeBytes: number, isZeroCopy: boolean) => void,
-): Promise<void> {
-  const buffer = Buffer.allocUnsafeSlow(FLUSHING_BYTES);
-  while (pinned.leftBytes > 0 && !response.destroyed) {
-    const copy = pinned.copyTo(buffer);
-    onSent(copy.length, false);
-    await write(response, copy);
-    const descriptor = plainDescriptorOf(response);
-    if (descriptor !== undefined && response.writableLength === 0) onSent(pinned.sendTo(descriptor), true);
+export class BodySender {
+  readonly #response: ServerResponse;
+  readonly #onSent: (sizeBytes: number, isZeroCopy: boolean) => void;
+  /** The bytes of the body that have been neither sent nor put into the tail. */
+  #leftBytes: number;
+  /** The pinned pieces whose files have not been checked, each with the number of bytes that follow it. */
+  #unchecked: { readonly pinned: PinnedBytes; readonly followingBytes: number }[] = [];
+  #tail: Uint8Array | undefined;
+
+  /** `onSent` is told of all bytes, and whether they were sent without a copy. */
+  constructor(response: ServerResponse, sizeBytes: number, onSent: (sizeBytes: number, isZeroCopy: boolean) => void) {
+    this.#response = response;
+    this.#leftBytes = sizeBytes;
+    this.#onSent = onSent;
+  }
+
+  /** Resolves when `bytes` may be overwritten. */
+  sendCopy(bytes: Uint8Array): Promise<void> {
+    const now = this.#unchecked.length === 0 ? bytes : bytes.subarray(0, this.#bytesBeforeTail);
+    this.#leftBytes -= now.length;
+    if (now.length < bytes.length) {
+      this.#roomInTail().set(bytes.subarray(now.length));
+      this.#leftBytes -= bytes.length - now.length;
+    }
+    return this.#write(now);
+  }
+
+  /**
+   * Each turn begins with a small copy that the runtime writes. That flushes the headers and earlier pieces, and waits until the
+   * socket has room, which only the runtime can do.
+   * @throws QdfsError CORRUPT if the file of an earlier piece has changed
+   */
+  async sendPinned(pinned: PinnedBytes): Promise<void> {
+    const response = this.#response;
+    if (this.#unchecked.length > 0 && response.socket !== null)
+      this.#check((sendQueueOf(response.socket)?.queuedBytes ?? Infinity) + FLUSHING_BYTES);
+    this.#unchecked.push({ pinned, followingBytes: this.#leftBytes - pinned.leftBytes });
+    const buffer = Buffer.allocUnsafeSlow(FLUSHING_BYTES);
+    while (pinned.leftBytes > 0 && this.#bytesBeforeTail > 0 && !response.destroyed) {
+      await this.sendCopy(pinned.copyTo(buffer));
+      const descriptor = plainDescriptorOf(response);
+      if (descriptor === undefined || response.writableLength > 0 || this.#bytesBeforeTail === 0) continue;
+      const sentBytes = pinned.sendTo(descriptor, this.#bytesBeforeTail);
+      this.#leftBytes -= sentBytes;
+      this.#onSent(sentBytes, true);
+    }
+    if (pinned.leftBytes > 0 && !response.destroyed) this.#leftBytes -= pinned.copyTo(this.#roomInTail()).length;
+  }
+
+  /**
+   * Sends what was held back. It does not wait for acknowledgements, which would add a round trip to every response.
+   * @throws QdfsError CORRUPT if the file of a pinned piece has changed
+   */
+  async finish(): Promise<void> {
+    const { socket } = this.#response;
+    const tail = this.#tail?.subarray(0, TAIL_BYTES - this.#leftBytes);
+    if (tail === undefined || socket === null) return;
+    const earlyBytes = this.#response.writableLength === 0 && hasTransmittedAll(socket) ? 0 : tail.length - 1;
+    if (earlyBytes > 0) {
+      // With this limit, the kernel begins a new segment only when it has transmitted all earlier ones.
+      limitSocketBuffer(socket, "unsent", 1);
+      await this.#write(tail.subarray(0, earlyBytes));
+      unlimitSocketBuffer(socket, "unsent");
+    }
+    this.#check(0);
+    await this.#write(tail.subarray(earlyBytes));
+  }
+
+  #roomInTail(): Uint8Array {
+    this.#tail ??= Buffer.allocUnsafeSlow(TAIL_BYTES);
+    return this.#tail.subarray(TAIL_BYTES - this.#leftBytes);
+  }
+
+  get #bytesBeforeTail(): number {
+    return Math.max(0, this.#leftBytes - TAIL_BYTES);
+  }
+
+  /** Checks and forgets the pieces that lie before the last `queuedBytes`. */
+  #check(queuedBytes: number): void {
+    this.#unchecked = this.#unchecked.filter(({ pinned, followingBytes }) => {
+      if (followingBytes - this.#leftBytes < queuedBytes) return true;
+      if (pinned.hasChanged()) throw new QdfsError("CORRUPT", "another program changed the file of a chunk while it was sent");
+      return false;
+    });
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
+    if (bytes.length === 0 || this.#response.destroyed) return;
+    this.#onSent(bytes.length, false);
+    await write(this.#response, bytes);
   }
 }
 

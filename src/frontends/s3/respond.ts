@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { traffic } from "../../adapters/telemetry/traffic.ts";
-import { type PinningResponses, sendPinned, write } from "../../adapters/transport/send-pinned.ts";
+import { BodySender, type PinningResponses } from "../../adapters/transport/send-pinned.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
@@ -171,20 +171,22 @@ async function send(
     if (isZeroCopy) meter.sentWithoutCopy(sentBytes);
     if (record !== undefined) record.sentBytes += sentBytes;
   };
+  const sender = new BodySender(response, sizeBytes, count);
   for await (const piece of body) {
     if (response.destroyed) return;
     socket.setWriting(true);
-    if (piece instanceof Uint8Array) {
+    // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
+    if (!(piece instanceof Uint8Array)) await sender.sendPinned(piece);
+    else if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) {
       count(piece.length);
-      // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
-      if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) response.end(Buffer.from(piece));
-      else if (piece.length > 0) await write(response, piece);
-    } else await sendPinned(response, piece, count);
+      response.end(Buffer.from(piece));
+    } else await sender.sendCopy(piece);
     socket.setWriting(false);
   }
   socket.liftLimits();
   socket.setWriting(true);
   if (response.writableEnded) return;
+  await sender.finish();
   await beforeEnd();
   response.end();
 }

@@ -2,24 +2,32 @@
 import { describe, expect, test } from "bun:test";
 import { createPublicKey, randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { connect } from "node:net";
 import { chunkPinner } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { descriptorOf, limitSocketBuffer, sendQueueOf, sinceLastSentMs } from "../../../src/adapters/transport/descriptors.ts";
-import { PINNING_CONNECTIONS_MAX, PinningResponses, sendPinned, write } from "../../../src/adapters/transport/send-pinned.ts";
+import {
+  BodySender,
+  PINNING_CONNECTIONS_MAX,
+  PinningResponses,
+  TAIL_BYTES,
+  write,
+} from "../../../src/adapters/transport/send-pinned.ts";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
 import { until } from "../../support/patience.ts";
-import { CAN_PIN, cachedChunk } from "../../support/pinning.ts";
+import { CAN_PIN, cachedChunk, flipBit } from "../../support/pinning.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const BYTES = randomBytes(4 * MIB);
-const CHUNK = cachedChunk(temporaryDirs()(), BYTES);
+const temporary = temporaryDirs();
+const CHUNK = cachedChunk(temporary(), BYTES);
 const pin = chunkPinner();
 /** A body has pinned pieces that end at these offsets, each after a few bytes that the runtime writes. */
-const ENDS = [100, 40 * KIB, 2 * MIB, 4 * MIB];
+const ENDS = [100, 40 * KIB, 2 * MIB, 4 * MIB - TAIL_BYTES - 5, 4 * MIB - 100, 4 * MIB];
 const WRITTEN_BYTES = 10;
 const REQUEST = "GET / HTTP/1.1\r\nhost: a\r\n\r\n";
 
@@ -31,12 +39,14 @@ async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
   };
   const answer = async (response) => {
     response.writeHead(200, { "content-length": BYTES.length });
+    const sender = new BodySender(response, BYTES.length, onSent);
     for (const [index, end] of ENDS.entries()) {
       const start = ENDS[index - 1] ?? 0;
-      await write(response, BYTES.subarray(start, start + WRITTEN_BYTES));
+      await sender.sendCopy(BYTES.subarray(start, start + WRITTEN_BYTES));
       const pinned = pin(CHUNK, start + WRITTEN_BYTES, end - 1);
-      await sendPinned(response, pinned, onSent).finally(() => pinned.release());
+      await sender.sendPinned(pinned).finally(() => pinned.release());
     }
+    await sender.finish();
     response.end();
   };
   const listener = async ({ socket }, response) => {
@@ -100,7 +110,7 @@ describe.if(CAN_PIN)("on Linux", () => {
       socket.write(REQUEST);
       expect((await bodiesFrom(socket, 1))[0].equals(BYTES)).toBe(true);
     }
-    expect(server.seen.sentBytes).toBe(3 * (BYTES.length - ENDS.length * WRITTEN_BYTES));
+    expect(server.seen.sentBytes).toBe(3 * BYTES.length);
     expect(server.seen.zeroCopyBytes).toBeGreaterThan(limit === 0 ? server.seen.sentBytes / 2 : 0);
   });
 
@@ -185,6 +195,63 @@ describe.if(CAN_PIN)("on Linux", () => {
       pauses.pop()?.();
       return hasEnded;
     });
+  });
+
+  const replace = (path) => {
+    writeFileSync(`${path}.new`, "other");
+    renameSync(`${path}.new`, path);
+  };
+  test.each([
+    ["truncated", "cut off", (path) => truncateSync(path, MIB / 2 + 100)],
+    ["overwritten", "cut off", (path) => flipBit(path, MIB / 2)],
+    ["deleted", "complete", rmSync],
+    ["replaced", "complete", replace],
+  ])("if a file is %s while its pages wait in the socket, the response is %s", async (_, outcome, change) => {
+    const bytes = BYTES.subarray(0, MIB);
+    const chunk = cachedChunk(temporary(), bytes);
+    const server = createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    using __ = { [Symbol.dispose]: () => server.close().closeAllConnections() };
+    const client = connect(server.address().port, "127.0.0.1").pause();
+    client.on("error", () => {}).write(REQUEST);
+    const [{ socket }, response] = await once(server, "request");
+    const sender = new BodySender(response.writeHead(200, { "content-length": MIB }), MIB, () => {});
+    await sender.sendPinned(pin(chunk, 0, MIB - 1));
+    const finished = sender.finish().then(
+      () => "complete",
+      () => "cut off",
+    );
+    await until(() => sinceLastSentMs(socket) > 100);
+    expect(sendQueueOf(socket).queuedBytes).toBeGreaterThan(256 * KIB);
+    change(chunk.files[0].path);
+    const pieces = [];
+    client.on("data", (piece) => pieces.push(piece)).resume();
+    expect(await finished).toBe(outcome);
+    socket.end();
+    await once(client, "close");
+    const all = Buffer.concat(pieces);
+    const body = all.subarray(all.indexOf("\r\n\r\n") + 4);
+    expect([body.length < MIB, body.equals(bytes)]).toEqual([outcome === "cut off", outcome === "complete"]);
+  });
+
+  test("a long response checks each piece once, as soon as it has left the socket", async () => {
+    const checks = [];
+    const server = createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    using _ = { [Symbol.dispose]: () => server.close().closeAllConnections() };
+    connect(server.address().port, "127.0.0.1")
+      .on("error", () => {})
+      .resume()
+      .write(REQUEST);
+    const [{ socket }, response] = await once(server, "request");
+    const sender = new BodySender(response.writeHead(200, { "content-length": 4 * MIB }), 4 * MIB, () => {});
+    for (const at of [0, 1, 2, 3]) {
+      await sender.sendPinned(Object.assign(pin(CHUNK, 0, MIB - 1), { hasChanged: () => checks.push(at) < 0 }));
+      await until(() => sendQueueOf(socket).queuedBytes === 0);
+    }
+    expect(checks).toEqual([0, 1]);
+    await sender.finish();
+    expect(checks).toEqual([0, 1, 2, 3]);
   });
 
   test("with TLS, every byte passes through the runtime", async () => {

@@ -19,6 +19,8 @@ export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
     ["pinned bytes bypass TLS", ' || Reflect.get(socket, "encrypted")', ""],
     ["any number of stalled readers may pin pages", " && !this.#hasRoom()", " && false"],
     ["pinned bytes in a socket are not counted", "return queue.queuedBytes > 0 &&", "return false &&"],
+    ["a response is completed although its file was truncated", "this.#check(0);", ""],
+    ["files are checked before their bytes have left", 'limitSocketBuffer(socket, "unsent", 1);', ""],
     ["a slow reader keeps its slot for copied bytes", "slot.endByte ??=", "slot.endByte ="],
     ["a socket is closed with pinned bytes in it", "pauseMs = 1; this.#holdsPages(socket);", "pauseMs = 1; false;"],
   ]),

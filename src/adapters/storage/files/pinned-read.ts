@@ -7,7 +7,7 @@
  *
  * The files are open and mapped only during that synchronous call, and must be in memory, as in resident-read.ts.
  */
-import { closeSync, constants, openSync, readSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { constants as osConstants } from "node:os";
 import { checksumOf } from "../../../core/base/checksum.ts";
 import { assert } from "../../../core/base/errors.ts";
@@ -53,6 +53,9 @@ function openPlainly(path: string, flags: number): number {
   }
 }
 
+/** A file as it was during the verification. */
+type FileState = Readonly<Pick<Stats, "ino" | "size" | "ctimeMs"> & { path: string }>;
+
 class Pinner {
   readonly #libc: Libc;
   readonly #open: OpenResident;
@@ -80,9 +83,10 @@ class Pinner {
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isMappable = sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && (files.length === 1 || fileBytes % this.#pageBytes === 0);
     if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > this.#pipesMax) return undefined;
-    const pinned = new PipedBytes(this.#libc, this.#pipes);
+    const verified: FileState[] = [];
+    const pinned = new PipedBytes(this.#libc, this.#pipes, () => verified.some((state) => this.#hasChanged(state)));
     // The checksum also reads the bytes around a range. If they were evicted meanwhile, this thread would wait for the disk.
-    const around = new PipedBytes(this.#libc, this.#pipes);
+    const around = new PipedBytes(this.#libc, this.#pipes, () => false);
     let isIntact = false;
     try {
       isIntact =
@@ -91,8 +95,11 @@ class Pinner {
           const mappedBytes = Math.min(fileBytes, sizeBytes - at);
           const inFile = (offset: number): number => Math.min(mappedBytes, Math.max(0, offset - at));
           const [from, to] = [inFile(start), inFile(end)];
-          const fill = (file: number): boolean =>
-            around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
+          const fill = (file: number): boolean => {
+            const { ino, size, ctimeMs } = fstatSync(file);
+            verified.push({ path, ino, size, ctimeMs });
+            return around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
+          };
           return this.#map(path, at, mappedBytes, fill);
         }) &&
         // This fails where reading the mapping would raise SIGBUS, and it is faster than page faults.
@@ -106,6 +113,18 @@ class Pinner {
       if (!isIntact) pinned.release();
     }
     return isIntact ? pinned : undefined;
+  }
+
+  /** A file that was deleted or replaced does not count, because its pinned pages stay as they are. */
+  #hasChanged({ path, ino, size, ctimeMs }: FileState): boolean {
+    const file = this.#open(path, 0);
+    if (file < 0) return false;
+    try {
+      const now = fstatSync(file);
+      return now.ino === ino && now.nlink > 0 && (now.size !== size || now.ctimeMs !== ctimeMs);
+    } finally {
+      closeSync(file);
+    }
   }
 
   /** Maps the beginning of a file at offset `at`, and calls `fill` if those bytes are in the page cache. */
@@ -143,8 +162,10 @@ class PipedBytes implements PinnedBytes {
   /** Counts the open pipes of all downloads. */
   readonly #all: { count: number };
   readonly #pipes: Pipe[] = [];
+  readonly hasChanged: () => boolean;
 
-  constructor(libc: Libc, all: { count: number }) {
+  constructor(libc: Libc, all: { count: number }, hasChanged: () => boolean) {
+    this.hasChanged = hasChanged;
     this.#libc = libc;
     this.#all = all;
   }
@@ -174,9 +195,11 @@ class PipedBytes implements PinnedBytes {
     return true;
   }
 
-  sendTo(socket: number): number {
+  sendTo(socket: number, bytesMax: number): number {
     const { splice } = this.#libc;
-    return this.#take(({ descriptor, leftBytes }) => splice(descriptor, null, socket, null, leftBytes, SPLICE_F_NONBLOCK));
+    return this.#take(({ descriptor, leftBytes }, at) =>
+      splice(descriptor, null, socket, null, Math.min(leftBytes, bytesMax - at), SPLICE_F_NONBLOCK),
+    );
   }
 
   copyTo(target: Uint8Array): Uint8Array {
