@@ -113,8 +113,11 @@ export class FrontEnd implements FilesFrontEnd {
     if (file.sizeBytes <= INLINE_BYTES_MAX) return void (await sendWhole(call, file));
     // A call that waits for memory must not hold large inline content meanwhile, so it opens its file again.
     if (this.#downloads.isFull) file = undefined;
-    const sendFile = call.method === "Get" ? sendWhole : sendPieces;
-    await this.#downloads.hold(call.stream.signal, async () => sendFile(call, file ?? (await openChecked())));
+    await this.#downloads.hold(call.stream.signal, async () => {
+      const opened = file ?? (await openChecked());
+      // The file may have been emptied meanwhile, and an empty file has no pieces to carry the reply.
+      await (call.method === "Get" || opened.sizeBytes === 0 ? sendWhole : sendPieces)(call, opened);
+    });
   }
 
   /** Does the work with the caller's rights, and records it in the audit log with the caller's address. */
