@@ -68,21 +68,21 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "a replica records a stripe with a shard that is too short, because its fingerprint is right (P68)",
     edits: [writers("sizeBytes === shardBytesOf(stripe));", "sizeBytes <= shardBytesOf(stripe));")],
     recipe,
-    seed: 56_000_000,
+    seed: 50_006,
   },
   {
     name: "writer-marks-its-parity-checked",
     wrong: "a replica keeps the marks that a writer has put on its stripe (P68)",
     edits: [writers(": { unchecked: true });", ": { unchecked: true, parityChecked: given.parityChecked ?? false });")],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_009,
   },
   {
     name: "stripe-never-scrubbed",
     wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
     edits: [editIn("datanode/repair/scrub")("if (isOurs) this.#stripeBytes +=", "if (!isOurs) this.#stripeBytes +=")],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_005,
   },
 ];
 
