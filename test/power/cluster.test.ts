@@ -239,7 +239,8 @@ test.skipIf(!canLosePower || !LONG)("power loss during puts with direct shards l
 test.skipIf(!canLosePower || !LONG)("the test of direct shards fails when flushes of the shards do nothing", async () => {
   await using disks = new PowerDisks();
   disks.flushes(/chunks\/.*-0-/, "lies");
-  expect((await loseUnderDirectPuts(disks)).join("\n")).toContain("CORRUPT");
+  // Either a get or a DataNode notices the lost shards first.
+  expect((await loseUnderDirectPuts(disks)).join("\n")).toMatch(/CORRUPT|shard \S+ is not repaired yet/);
 });
 
 test.skipIf(!canLosePower || !LONG)("the test of power loss fails when flushes of the DataNodes do nothing", async () => {
