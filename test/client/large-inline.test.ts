@@ -17,6 +17,7 @@ import {
 } from "../../src/core/limits.ts";
 import { isInline } from "../../src/core/register/head.ts";
 import { checkReinstate } from "../../src/datanode/check-request.ts";
+import { CandidateList } from "../../src/datanode/garbage/candidate-list.ts";
 import { FileOperations } from "../../src/frontends/files-service/operations.ts";
 import { largeInlineBody } from "../../src/frontends/s3/gateway/inline-body.ts";
 import { RequestMemory } from "../../src/frontends/s3/request-memory.ts";
@@ -130,6 +131,23 @@ test("on a full disk, such a put waits for space that is being freed, and is ref
   cluster.runtime.advance(1_000);
   expect(await put()).toMatchObject({ version: 1 });
   expect(LARGEST.equals((await cluster.until(client.read("/a"))).bytes)).toBe(true);
+});
+
+test("after small overwrites, a chunk is not refused without a new scan", async () => {
+  const { cluster, client } = await store({ autoPurge: true });
+  const { files, store: disk } = cluster.disk(1);
+  const putChunk = () => cluster.until(client.put("/b", Buffer.alloc(MIB, 1)).catch(({ code }) => code));
+  files.bytesMax = disk.copyBytes() + FREE_BYTES_MIN - MIB;
+  expect(await putChunk()).toBe("STORAGE_FULL");
+  const scans = spyOn(CandidateList.prototype, "restart");
+  try {
+    await cluster.until(client.put("/a", Buffer.alloc(10)));
+    await cluster.until(client.put("/a", Buffer.alloc(11)));
+    expect(await putChunk()).toBe("STORAGE_FULL");
+    expect(scans).toHaveBeenCalled();
+  } finally {
+    scans.mockRestore();
+  }
 });
 
 /** A download of /a that has sent its first piece while memory is not plentiful. `crowd` lets other requests take all of it. */

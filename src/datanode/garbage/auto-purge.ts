@@ -102,6 +102,8 @@ export class AutoPurge {
   /** Since when each chunk has waited for a scan, and when a scan last ended or proved needless (monotonic). */
   readonly #waitingSinceMs = new BoundedCache<string, number>(SCAN_WAIT.chunksMax);
   #searchedMs = Number.NEGATIVE_INFINITY;
+  /** The store's sequence number when the last scan began. */
+  #scannedSequence = 0;
   #scan = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, hasPurged: false, canShrink: false };
   /** The usable size of the disk before the latest purges. */
   #before = { usableBytes: 0, untilMs: 0 };
@@ -229,7 +231,9 @@ export class AutoPurge {
       return true;
     }
     const hasUnusedCandidates = this.#candidates.length > 0 && !this.#isLowOnBytes;
-    const mayFindMore = this.#scan.hasPurged || hasUnusedCandidates || this.#hasRested(REST_WHILE_WRITES_WAIT);
+    // Overwrites of small files can fill a disk with old versions during the shortest rest.
+    const hasChanged = this.#parts.store.sequence !== this.#scannedSequence;
+    const mayFindMore = this.#scan.hasPurged || hasUnusedCandidates || hasChanged || this.#hasRested(REST_WHILE_WRITES_WAIT);
     const sinceMs = this.#waitingSinceMs.get(chunk) ?? (mayFindMore ? this.#nowMs : undefined);
     if (sinceMs === undefined) return false;
     this.#waitingSinceMs.set(chunk, sinceMs);
@@ -495,6 +499,7 @@ export class AutoPurge {
   /** Extends the lists that are drained. Now and then it begins again, because an older version may have become purgeable. */
   async #findCandidates({ withDropped } = { withDropped: true }): Promise<void> {
     const beganMs = this.#nowMs;
+    this.#scannedSequence = this.#parts.store.sequence;
     const doubtful = this.#doubtfulNodes();
     const drained = this.#isScanOutdated || this.#hasRested(REST, this.#restart) ? [] : this.#drainedLists;
     try {
