@@ -127,9 +127,8 @@ export function attributesIn({ request: { headers: all } }: { readonly request: 
     const value = all.get(name);
     if (value !== undefined) headers[name] = value;
   }
-  const encoding = (all.get("content-encoding") ?? "").split(",").map((one) => one.trim());
-  const kept = encoding.filter((one) => one !== "" && one !== "aws-chunked").join(",");
-  if (kept !== "") headers["content-encoding"] = kept;
+  const encoding = (all.get("content-encoding") ?? "").split(",").filter((one) => !/^\s*(?:aws-chunked\s*)?$/i.test(one));
+  if (encoding.length > 0) headers["content-encoding"] = encoding.join(",").trim();
   const tagging = all.get(TAGGING);
   if (tagging !== undefined && tagging !== "") headers[TAGGING] = checkedTags([...new URLSearchParams(tagging)]);
   const storageClass = (all.get(STORAGE_CLASS) ?? "").toUpperCase();

@@ -9,7 +9,7 @@ import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/set
 import { OWNER, PUBLIC_ACL } from "./attributes.ts";
 import type { XmlNode } from "./parse-xml.ts";
 import type { S3Request } from "./request.ts";
-import { refused, S3Error } from "./s3-error.ts";
+import { invalidValue, refused, S3Error } from "./s3-error.ts";
 import { type XmlElements, xml } from "./xml.ts";
 
 export const PUBLIC_READ = "public-read";
@@ -20,7 +20,27 @@ export const GRANT_HEADERS: readonly string[] = ["full-control", "read", "read-a
 /** The canned ACLs that give access only to the owner. An object always has the same owner as its bucket. */
 const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"];
 const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
+/** A grant to one of these groups makes an ACL public. */
+const PUBLIC_GROUPS = [ALL_USERS, "http://acs.amazonaws.com/groups/global/AuthenticatedUsers"];
+/** The canned ACLs that grant access to a service of Amazon. */
+const FOR_SERVICES: readonly unknown[] = ["aws-exec-read", "log-delivery-write"];
 const ONLY_THESE = " The ACLs are private and public-read. A bucket policy can grant more.";
+
+/** The refusal of a public ACL other than `public-read`. In a bucket that blocks public ACLs, `blockedAcl` takes its place. */
+export class UnsupportedPublicAcl extends S3Error {
+  constructor(what: string, hint = ONLY_THESE) {
+    super("NotImplemented", refused(what, hint).message);
+  }
+}
+
+export function blockedAcl(): S3Error {
+  return new S3Error("AccessDenied", "The public access block of the bucket forbids a public ACL.");
+}
+
+function unsupportedGrants(what: string, grants: readonly string[]): S3Error {
+  const isPublic = grants.some((grant) => PUBLIC_GROUPS.some((group) => grant.includes(group)));
+  return isPublic ? new UnsupportedPublicAcl(what) : refused(what, ONLY_THESE);
+}
 
 /** Amazon's libraries read the type from the attribute, and minio-java also requires it as an element. */
 function grantee(Type: string, identity: XmlElements): XmlElements {
@@ -47,7 +67,7 @@ export function cannedAclIn(document: XmlNode): string {
   const everybody = `${ALL_USERS} READ`;
   const isKnown = grants.every((grant) => grant === everybody || grant === `${OWNER.ID} FULL_CONTROL`);
   if (!isKnown || (document.first("Owner")?.textOf("ID") ?? OWNER.ID) !== OWNER.ID)
-    throw refused("other owners and grants", ONLY_THESE);
+    throw unsupportedGrants("other owners and grants", grants);
   return grants.includes(everybody) ? PUBLIC_READ : "private";
 }
 
@@ -66,7 +86,11 @@ export function withAclOfGrants(request: S3Request): S3Request {
       // Policies see the header as it was sent, so the grantee itself must have only one spelling.
       const named = sent.trim().replace(/^(id|uri)="(.*)"$/, "$1=$2");
       if (name === GRANT_READ && named === `uri=${ALL_USERS}`) acl = PUBLIC_READ;
-      else if (named !== `id=${OWNER.ID}`) throw refused(`this grantee in ${name}`, ONLY_THESE);
+      else if (named !== `id=${OWNER.ID}`)
+        throw unsupportedGrants(
+          `this grantee in ${name}`,
+          GRANT_HEADERS.map((one) => headers.get(one) ?? ""),
+        );
     }
   }
   return { ...request, headers: new Map(headers).set("x-amz-acl", acl) };
@@ -74,13 +98,13 @@ export function withAclOfGrants(request: S3Request): S3Request {
 
 /**
  * Whether the canned ACL is `public-read`.
- * @throws S3Error NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
+ * @throws S3Error InvalidArgument, NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
  */
 export function isPublicAcl(acl: string | undefined, { ownership, publicAccessBlock }: Partial<BucketSettings>): boolean {
   if (OWNER_ONLY.includes(acl || "private")) return false;
-  if (acl !== PUBLIC_READ) throw refused(`x-amz-acl: ${acl}`, ONLY_THESE);
+  if (FOR_SERVICES.includes(acl)) throw refused(`x-amz-acl: ${acl}`, ONLY_THESE);
+  if (acl !== PUBLIC_READ) throw invalidValue("x-amz-acl", acl ?? "", ONLY_THESE);
   if (ownership === "BucketOwnerEnforced") throw new S3Error("AccessControlListNotSupported", "The bucket does not allow ACLs.");
-  if (publicAccessBlock?.blockPublicAcls)
-    throw new S3Error("AccessDenied", "The public access block of the bucket forbids a public ACL.");
+  if (publicAccessBlock?.blockPublicAcls) throw blockedAcl();
   return true;
 }

@@ -3,10 +3,11 @@
  * all clients. Anybody can send any user agent, so an entry must never affect what a request does or may do.
  */
 import type { S3Request } from "./request.ts";
+import { asS3Error, S3Error } from "./s3-error.ts";
 
 const MINIO_JAVA_8 = /\bminio-java\/[1-8]\./;
 
-/** Parts of answers, and the user agents that reject a whole answer because of them. */
+/** Parts of answers, and the user agents that lose them, or reject a whole answer because of them. */
 const UNREADABLE = {
   /** The checksums in CompleteMultipartUploadResult. */
   checksumsOfCompletedUpload: MINIO_JAVA_8,
@@ -14,8 +15,19 @@ const UNREADABLE = {
   encryptionOptions: MINIO_JAVA_8,
   /** The status 204 of PutBucketTagging. MinIO's libraries are written for its 200, but boto 2 and fog-aws accept only 204. */
   noContentAfterTagging: /^MinIO \(/i,
+  /** The message of InvalidRequest after PutObject, which the AWS SDK for Go drops. rclone replaces that SDK's user agent. */
+  invalidRequestOfPut: /\baws-sdk-go-v2\/|^rclone\//,
 } as const;
 
 export function canRead({ headers }: S3Request, part: keyof typeof UNREADABLE): boolean {
   return !UNREADABLE[part].test(headers.get("user-agent") ?? "");
+}
+
+/** Gives the refusal of a PutObject a code with the same status, if the client would otherwise not show its message. */
+export function withReadableCode(request: S3Request, thrown: unknown): unknown {
+  const { method, key, query, headers } = request;
+  const isPut = method === "PUT" && key !== "" && !headers.has("x-amz-copy-source");
+  if (!isPut || [...query.keys()].some((name) => name !== "x-id") || canRead(request, "invalidRequestOfPut")) return thrown;
+  const { code, message, details } = asS3Error(thrown);
+  return code === "InvalidRequest" ? new S3Error("InvalidArgument", message, details) : thrown;
 }

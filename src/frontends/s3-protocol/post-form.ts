@@ -2,7 +2,7 @@
 
 import { uriEncoded } from "../../core/base/uri.ts";
 import { KIB } from "../../core/limits.ts";
-import { TAGGING, taggingIn } from "./attributes.ts";
+import { contentTypeOf, TAGGING, TYPE_DEFAULT, taggingIn } from "./attributes.ts";
 import { parseXml } from "./parse-xml.ts";
 import { type Payload, payloadOf } from "./payload.ts";
 import { PieceReader, readAll } from "./piece-reader.ts";
@@ -104,11 +104,44 @@ export function formAnswer({ request: { path, bucket, key, headers } }: PostForm
   return { status: status === "200" ? 200 : 204, location, body: "" };
 }
 
+/** A form without a policy counts as anonymous. If it names an access key and is denied, the likely cause is the missing field. */
+export function explainDenial({ signed, request: { headers } }: PostForm, error: unknown): unknown {
+  const namesKey = Boolean(headers.get("awsaccesskeyid") || headers.get("x-amz-credential"));
+  const isDenied = error instanceof S3Error && error.code === "AccessDenied";
+  return signed === undefined && namesKey && isDenied ? incompleteSignature() : error;
+}
+
+function incompleteSignature(): S3Error {
+  return new S3Error("InvalidArgument", "A form with an access key ID needs a policy and a signature.");
+}
+
+/** Content types in which browsers run no script with the rights of the file's origin. That excludes all kinds of XML. */
+const PASSIVE_TYPES = [
+  /^(?:image|audio|video|font)\/(?!.*xml)/,
+  /^text\/(?:plain|csv|tab-separated-values|markdown|calendar|vtt)(?:;|$)/,
+  /^application\/(?:pdf|json|rtf|msword|ogg|zip|epub\+zip|gzip|x-tar|x-7z-compressed)(?:;|$)/,
+  /^application\/vnd\.(?:ms-excel|ms-powerpoint|openxmlformats-officedocument\.|oasis\.opendocument\.)(?!.*\+xml)/,
+];
+
+/**
+ * The put of a form, with the content type that its key suggests if the field Content-Type is empty, or if it is missing and
+ * `guessesMissing` is set. The uploader often chooses the key, so a type that can run scripts is never guessed.
+ */
+export function withGuessedType(put: S3Request, guessesMissing: boolean): S3Request {
+  const given = put.headers.get("content-type");
+  if (given === undefined ? !guessesMissing : given.trim() !== "") return put;
+  const guessed = contentTypeOf(put.key, { contentType: "" });
+  const type = PASSIVE_TYPES.some((pattern) => pattern.test(guessed)) ? guessed : TYPE_DEFAULT;
+  return { ...put, headers: new Map(put.headers).set("content-type", type) };
+}
+
 function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets): VerifiedSignature {
   const token = fields.get(SESSION_TOKEN);
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {
-    checkSignature(signV2(secretOf(oldKey, secrets, token), policy), fields.get("signature") ?? "");
+    const signature = fields.get("signature");
+    if (!signature) throw incompleteSignature();
+    checkSignature(signV2(secretOf(oldKey, secrets, token), policy), signature);
     return { accessKey: oldKey, token, algorithm: "AWS", authType: "POST" };
   }
   const [credential, date, signature] = ["credential", "date", "signature"].map((name) => fields.get(`x-amz-${name}`));

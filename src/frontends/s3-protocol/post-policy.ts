@@ -56,7 +56,9 @@ function parsePolicy(policy: string): { readonly expiresMs: number; readonly con
   const expiresMs = typeof expiration === "string" ? timeIn(expiration) : undefined;
   if (expiresMs === undefined) throw invalid("expiration must be a time in ISO 8601");
   if (!Array.isArray(conditions)) throw invalid("conditions must be a list");
-  return { expiresMs, conditions: conditions.flatMap(conditionsOf) };
+  const parsed = conditions.flatMap(conditionsOf);
+  if (parsed.length === 0) throw invalid("it has no conditions");
+  return { expiresMs, conditions: parsed };
 }
 
 /** `{"acl": "private"}` means the same as `["eq", "$acl", "private"]`. */

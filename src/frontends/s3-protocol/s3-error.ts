@@ -12,6 +12,7 @@ const STATUS = {
   AuthorizationHeaderMalformed: 400,
   AuthorizationQueryParametersError: 400,
   BadDigest: 400,
+  BadRequest: 400,
   BucketAlreadyOwnedByYou: 409,
   BucketNotEmpty: 409,
   ConditionalRequestConflict: 409,
@@ -112,8 +113,11 @@ export class S3Error extends ExpectedError {
 }
 
 /** The error for a header or parameter that has an invalid value. */
-export function invalidValue(name: string, value: string): S3Error {
-  return new S3Error("InvalidArgument", `The value of ${name} is not valid.`, { ArgumentName: name, ArgumentValue: value });
+export function invalidValue(name: string, value: string, hint = ""): S3Error {
+  return new S3Error("InvalidArgument", `The value of ${name} is not valid.${hint}`, {
+    ArgumentName: name,
+    ArgumentValue: value,
+  });
 }
 
 /** Go programs often recognize a missing object by the message, so it has the exact wording of the S3 API. */

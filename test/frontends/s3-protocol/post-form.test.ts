@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
-import { formAnswer, parsePostForm } from "../../../src/frontends/s3-protocol/post-form.ts";
+import { formAnswer, parsePostForm, withGuessedType } from "../../../src/frontends/s3-protocol/post-form.ts";
 import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { cut, textOf } from "../s3/streams.ts";
 
@@ -110,7 +110,8 @@ describe("a form", () => {
       signature: "mDH6dr64I3xGbp/HZbilC2lFKGs=",
     };
     expect((await parse(bodyOf(old, ""))).signed.accessKey).toBe("AKEY");
-    await expect(parse(bodyOf({ ...old, signature: "" }, ""))).rejects.toThrow(error("SignatureDoesNotMatch"));
+    await expect(parse(bodyOf({ ...old, signature: "x" }, ""))).rejects.toThrow(error("SignatureDoesNotMatch"));
+    await expect(parse(bodyOf({ ...old, signature: "" }, ""))).rejects.toThrow(error("InvalidArgument"));
   });
 
   test.each([
@@ -154,4 +155,18 @@ describe("a form", () => {
     const { status, location } = await answer({ success_action_redirect: "http://localhost/done?x=1" });
     expect([status, location]).toEqual([303, "http://localhost/done?x=1&bucket=photos&key=a+b&etag=%221-2%22"]);
   });
+});
+
+test.each([
+  ["offer.pdf", "application/pdf"],
+  ["cat.JPG", "image/jpeg"],
+  ["clip.mp4", "video/mp4"],
+  ["notes.txt", "text/plain;charset=utf-8"],
+  ["letter.docx", "application/vnd.openxmlformats-officedocument.wordprocessingml.document"],
+  ...["html", "htm", "xhtml", "svg", "svgz", "xml", "xsl", "rss", "js", "mjs", "swf", "wasm", "mht", "png.html", "unknown"].map(
+    (extension) => [`a.${extension}`, "binary/octet-stream"],
+  ),
+])("the guessed type of the upload %s is %s", (key, type) => {
+  const put = parseRequest("PUT", `/bucket/${key}`, []);
+  expect(withGuessedType(put, true).headers.get("content-type")).toBe(type);
 });

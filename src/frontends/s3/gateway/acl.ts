@@ -1,11 +1,22 @@
 /** The operations on access control lists (canned-acl.ts). */
 
+import { ignoreFailure } from "../../../core/base/errors.ts";
+import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { aclsInForce, type BucketSettings, withGrants } from "../../../core/bucket-settings/settings.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
 import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
-import { aclXml, cannedAclIn, isPublicAcl, isPublicObject, PUBLIC_READ } from "../../s3-protocol/canned-acl.ts";
+import {
+  aclXml,
+  blockedAcl,
+  cannedAclIn,
+  isPublicAcl,
+  isPublicObject,
+  PUBLIC_READ,
+  UnsupportedPublicAcl,
+} from "../../s3-protocol/canned-acl.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
-import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, targetOf } from "../../s3-protocol/target.ts";
 import type { Call, S3Response } from "./call.ts";
 import { amendObject, requiredVersion } from "./versions.ts";
@@ -21,8 +32,15 @@ const IGNORE_HINT =
 export function publishes({ authorizer }: Call, acl: string | undefined, settings: Partial<BucketSettings>): boolean {
   const isDiscarded = authorizer.discardsPublicAcl(settings);
   const isUnsupported = UNSUPPORTED_ACLS.includes(acl);
-  if (isUnsupported && !isDiscarded) throw refused(`x-amz-acl: ${acl}`, IGNORE_HINT);
+  if (isUnsupported && !isDiscarded) throw new UnsupportedPublicAcl(`x-amz-acl: ${acl}`, IGNORE_HINT);
   return isPublicAcl(isUnsupported ? PUBLIC_READ : acl, settings) && !isDiscarded;
+}
+
+/** Reports an unsupported public ACL as blocked if the bucket blocks all of them. Some are refused before its settings are read. */
+export async function asBlockedAcl(error: unknown, buckets: Buckets, bucket: string): Promise<unknown> {
+  if (!(error instanceof UnsupportedPublicAcl)) return error;
+  const settings = await buckets.settings(bucket).catch((failure: unknown) => ignoreFailure(asQdfsError(failure)));
+  return settings?.publicAccessBlock?.blockPublicAcls ? blockedAcl() : error;
 }
 
 /**

@@ -43,10 +43,11 @@ function ruleFor(rules: readonly CorsRule[], origin: string, method: string, hea
 }
 
 /** Browsers send credentials only if the answer names their origin. It does so for the origins that are listed apart from "*". */
-function grant({ origins, exposed }: CorsRule, origin: string): Record<string, string> {
+function grant({ origins, methods, exposed }: CorsRule, origin: string): Record<string, string> {
   const isListed = origins.some((one) => one !== "*" && matches(one, origin));
   return {
     "access-control-allow-origin": isListed ? origin : "*",
+    "access-control-allow-methods": methods.join(", "),
     ...(isListed && { "access-control-allow-credentials": "true" }),
     ...(exposed.length > 0 && { "access-control-expose-headers": exposed.join(", ") }),
     vary: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
@@ -68,15 +69,15 @@ export async function corsHeaders(
   return rule === undefined ? {} : grant(rule, origin);
 }
 
-/** Answers a preflight request, which browsers never sign. @throws S3Error AccessForbidden */
+/** Answers a preflight request, which browsers never sign. @throws S3Error BadRequest, AccessForbidden */
 export async function preflight(
   buckets: Buckets,
   views: Views,
   { bucket: name, headers }: S3Request,
   origins: readonly string[] = [],
 ): Promise<S3Response> {
-  const origin = headers.get("origin") ?? "";
-  const method = headers.get("access-control-request-method") ?? "";
+  const [origin, method] = [headers.get("origin"), headers.get("access-control-request-method")];
+  if (!origin || !method) throw new S3Error("BadRequest", "OPTIONS needs the headers Origin and Access-Control-Request-Method.");
   const wanted = namesIn(headers.get("access-control-request-headers")).filter((name) => name !== "");
   const bucket = await views.bucketBehind(name);
   // With the gateway's origins, a page may also create a bucket, or learn that it is missing.
@@ -86,7 +87,6 @@ export async function preflight(
   return {
     headers: {
       ...grant(rule, origin),
-      "access-control-allow-methods": rule.methods.join(", "),
       ...(wanted.length > 0 && { "access-control-allow-headers": wanted.join(", ") }),
       ...(rule.maxAgeSec !== undefined && { "access-control-max-age": String(rule.maxAgeSec) }),
     },

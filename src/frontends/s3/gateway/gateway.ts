@@ -21,10 +21,11 @@ import { assumeRoleWithWebIdentity, WEB_IDENTITY } from "../../iam/oidc/web-iden
 import { type ClusterAccess, Owners } from "../../iam/owners.ts";
 import { type Signer, stsResult } from "../../iam/sessions.ts";
 import type { Algorithm } from "../../s3-protocol/checksums.ts";
+import { withReadableCode } from "../../s3-protocol/client-exceptions.ts";
 import { readXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type Payload, payloadOf } from "../../s3-protocol/payload.ts";
 import { readAll } from "../../s3-protocol/piece-reader.ts";
-import { formAnswer, parsePostForm, type WithSecrets } from "../../s3-protocol/post-form.ts";
+import { explainDenial, formAnswer, parsePostForm, type WithSecrets, withGuessedType } from "../../s3-protocol/post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { asS3Error, errorXml, S3Error } from "../../s3-protocol/s3-error.ts";
 import { verifySignatureNow } from "../../s3-protocol/signature.ts";
@@ -37,7 +38,7 @@ import type { Reservation } from "../request-memory.ts";
 import { currentTraceparent } from "../tracing.ts";
 import type { EventSources } from "../webhooks/event-sources.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
-import { NO_DOCUMENT } from "./acl.ts";
+import { asBlockedAcl, NO_DOCUMENT } from "./acl.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
 import { chooseCopySource, sourceKeyWithSpaces } from "./copy-source.ts";
 import { corsHeaders, preflight } from "./cors.ts";
@@ -70,6 +71,8 @@ export interface GatewayParts {
   readonly domain?: string | undefined;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[] | undefined;
+  /** As on MinIO, a form upload without a content type gets the type that its key suggests. */
+  readonly guessesFormTypes?: boolean | undefined;
   /** The gateway speaks HTTPS. */
   readonly isSecure?: boolean;
   /** Whether a reverse proxy at this address is trusted to report the client's address and protocol. */
@@ -208,7 +211,7 @@ export class Gateway {
   async answer({ method, target, rawHeaders, body, memory, record, onAccepted, pin, ...peer }: IncomingRequest): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = async (error: unknown): Promise<S3Response> => {
-      const thrown = await this.#owners.errorFor(error);
+      const thrown = await this.#errorFor(error, request);
       recordFailure(record, thrown);
       if (request !== undefined) this.#refusals.note(thrown, request);
       return this.#refusal(thrown, method, target, requestId);
@@ -253,6 +256,13 @@ export class Gateway {
       status,
       headers: { "x-amz-request-id": requestId, vary: "Origin", ...type, ...cors, ...headers },
     });
+  }
+
+  /** The error as the client is to see it. */
+  async #errorFor(error: unknown, request: S3Request | undefined): Promise<unknown> {
+    const thrown = await this.#owners.errorFor(error);
+    if (request === undefined) return thrown;
+    return withReadableCode(request, await asBlockedAcl(thrown, this.#owners.gateway.buckets, request.bucket));
   }
 
   #withSalvageAdvice(error: S3Error): S3Error {
@@ -341,12 +351,15 @@ export class Gateway {
     const withSecrets: WithSecrets = async (verify) =>
       (await callers.authenticate(nowMs, (secrets) => verify(recordingKey(record, secrets, callers)))).signed;
     const form = await parsePostForm(request, source, withSecrets, nowMs);
-    const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
+    const typed = withGuessedType(form.request, this.#parts.guessesFormTypes === true);
+    const put = { signer: await callers.signerOf(form.signed), request: typed, payload: () => form.payload, isForm: true };
     recordSigner(record, put.signer);
     if (record !== undefined) record.key = form.request.key;
     // The response names the key under which the object is stored.
     const stored = { ...form.request, key: await resolveKey(owners, form.request) };
-    const { headers } = await carryOut({ ...common, ...put }, arrival);
+    const { headers } = await carryOut({ ...common, ...put }, arrival).catch((error: unknown) => {
+      throw explainDenial(form, error);
+    });
     const { status, location, body } = formAnswer({ ...form, request: stored }, headers?.etag ?? "", common.origin);
     return { status, headers: { ...headers, location }, body };
   }

@@ -31,7 +31,7 @@ export async function listObjectVersions(call: Call): Promise<S3Response> {
   const limit = limitIn(call, "max-keys");
   const keyMarker = query.get("key-marker") ?? "";
   const idMarker = query.get("version-id-marker") ?? "";
-  const delimiter = query.get("delimiter");
+  const delimiter = query.get("delimiter") || undefined;
   if (idMarker !== "" && keyMarker === "") throw invalidValue("version-id-marker", idMarker);
   const { shown, next } = await (atMs === undefined
     ? itemPage(call, keyMarker, idMarker, limit)

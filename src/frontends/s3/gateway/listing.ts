@@ -116,7 +116,7 @@ export async function listObjects(call: Call): Promise<S3Response> {
   const start = query.get(isNew ? "start-after" : "marker") ?? "";
   const after = (isNew ? nameInToken(call) : undefined) ?? start;
   const { entries, next } = await pageOf(call, after, limit);
-  const delimiter = query.get("delimiter");
+  const delimiter = query.get("delimiter") || undefined;
   const withOwner = !isNew || isTrue("fetch-owner", query.get("fetch-owner"));
   const objects = entries.filter(({ group }) => !group);
   const metadata = await listedMetadata(

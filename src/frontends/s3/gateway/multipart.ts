@@ -271,7 +271,7 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
   const shown = (key: string): string => encoded(spelledAsSent(call.request, key));
   const limit = limitIn(call, "max-uploads");
   const [keyMarker, idMarker] = [query.get("key-marker") ?? "", query.get("upload-id-marker") ?? ""];
-  const delimiter = query.get("delimiter");
+  const delimiter = query.get("delimiter") || undefined;
   const found: Listed[] = [];
   // One entry more than asked for shows that there is another page.
   for await (const listed of uploadsAfter(call, keyMarker, idMarker)) if (found.push(listed) > limit) break;
