@@ -1,7 +1,7 @@
 /** `--webhook` of `qdfs s3` and `qdfs up`: where buckets may send notifications. */
 
 import { Option } from "clipanion";
-import { QdfsError } from "../../core/base/errors.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { redactedUrl } from "../../core/base/redact.ts";
 import {
   BACKUP_COUNTERS,
@@ -13,8 +13,9 @@ import {
   WEBHOOK_FORMAT,
   webhookName,
 } from "../../core/base/register-name.ts";
+import { DAY_MS, parseSeconds } from "../../core/base/units.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
-import { secretOfVariable } from "../../host/local/small-file.ts";
+import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {
@@ -24,6 +25,20 @@ export function webhookOption() {
 
 function tokenVariableOf(name: string): string {
   return `QDFS_WEBHOOK_TOKEN_${name.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/** Undefined: the default. @throws QdfsError BAD_USAGE */
+export function webhookTimeoutMs(env: Environment): number | undefined {
+  const text = env.QDFS_WEBHOOK_TIMEOUT?.trim();
+  if (!text) return undefined;
+  let timeoutMs: number;
+  try {
+    timeoutMs = parseSeconds(text);
+  } catch (error) {
+    throw new QdfsError("BAD_USAGE", `QDFS_WEBHOOK_TIMEOUT: ${messageOf(error)}`);
+  }
+  if (timeoutMs >= 1_000 && timeoutMs <= DAY_MS) return timeoutMs;
+  throw new QdfsError("BAD_USAGE", `QDFS_WEBHOOK_TIMEOUT must be between 1s and 1d, not ${JSON.stringify(text)}`);
 }
 
 /** Keeps the last webhook of each name. @throws QdfsError BAD_USAGE if two would store their progress in the same register */
@@ -57,7 +72,7 @@ export function webhooksOf(typed: readonly string[]): readonly WebhookOptions[] 
     const token = secretOfVariable(variable)?.trim();
     // Validate the token here. Otherwise `fetch` would refuse every request, and put the token in its error message.
     if (/[^\t -~]/.test(token ?? "")) throw new QdfsError("BAD_USAGE", `${variable} must be one line of ASCII characters`);
-    return { name, url, token };
+    return { name, url, token, timeoutMs: webhookTimeoutMs(process.env) };
   });
   // Names that differ only in case, or in "-" and "_", would share a token.
   if (new Set(webhooks.map(({ name }) => tokenVariableOf(name))).size === webhooks.length) return webhooks;

@@ -5,6 +5,7 @@ import { stripQuotes } from "../../core/base/text.ts";
 import { arnOf, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import type { Environment } from "../../host/local/small-file.ts";
+import { webhookTimeoutMs } from "../flags/webhook-flag.ts";
 
 const ENABLE = /^MINIO_NOTIFY_WEBHOOK_ENABLE(_.+)?$/;
 const ON = /^(on|true|t|1|enabled)$/i;
@@ -18,7 +19,7 @@ export function minioWebhooksOf(env: Environment, onRead?: (variable: string) =>
     return stripQuotes(env[variable] ?? "").trim();
   };
   const enabled = Object.keys(env).filter((variable) => ENABLE.test(variable) && ON.test(read(variable)));
-  return enabled.sort().map((variable) => targetOf(variable, read));
+  return enabled.sort().map((variable) => ({ ...targetOf(variable, read), timeoutMs: webhookTimeoutMs(env) }));
 }
 
 /** Applies the value of --webhook-format. @throws QdfsError BAD_USAGE */

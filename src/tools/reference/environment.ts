@@ -32,6 +32,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "the bearer token with which Prometheus reads the metrics of the cluster from a gateway, or a file with it",
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
+    QDFS_WEBHOOK_TIMEOUT:
+      "how long a gateway waits for the answer of a [webhook](../guides/notifications.md#delivery-and-retries) (default: 1m)",
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",

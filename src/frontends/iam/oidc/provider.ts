@@ -1,9 +1,10 @@
 /**
  * One OpenID Connect provider: its discovery document, its keys, and the calls to it. Only a sign-in waits for a provider. All
- * addresses come from the configuration or from the discovery document, and never from a token or a redirect.
+ * addresses come from the configuration or from the discovery document, and never from a token. A redirect can change only the path.
  */
 import { createReadStream } from "node:fs";
 import * as v from "valibot";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { messageOf } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { decodeText } from "../../../core/base/saved-file.ts";
@@ -12,6 +13,7 @@ import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { readAll } from "../../s3-protocol/piece-reader.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { ALL_REDIRECTS, fetchWithinOrigin } from "../fetch-within-origin.ts";
 import { DISCOVERY_PATH, type ProviderConfig, type TokenClaims } from "./config.ts";
 import {
   checkClaims,
@@ -23,7 +25,10 @@ import {
   type VerifiedClaims,
 } from "./token.ts";
 
-const ANSWER_MS = 5_000;
+/** A provider that has been scaled to zero must start before it answers. */
+const ANSWER_MS = 30_000;
+/** A report, and a sign-in that can use the cached keys, wait only this long for a reload. */
+const PATIENCE_MS = 5_000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const KEYS_FRESH_MS = 3_600_000;
 /** While a provider is down, its keys are used up to this age. It may have withdrawn one of them. */
@@ -59,13 +64,20 @@ interface Loaded {
   readonly atMs: number;
 }
 
+/** A reload that is under way. */
+interface Loading {
+  readonly done: Promise<void>;
+  /** Resolves with `done`, or after PATIENCE_MS. */
+  readonly brief: Promise<void>;
+}
+
 export type ProviderRuntime = Pick<Runtime, "clock" | "timers" | "log">;
 
 export class Provider {
   readonly config: ProviderConfig;
   readonly #runtime: ProviderRuntime;
   #loaded: Loaded | undefined;
-  #loading: Promise<void> | undefined;
+  #loading: Loading | undefined;
   #triedAtMs = Number.NEGATIVE_INFINITY;
   #failure: S3Error | undefined;
 
@@ -86,8 +98,9 @@ export class Provider {
 
   /** Why the latest attempt to fetch the keys has failed, even if earlier keys are still in use. */
   async problem(): Promise<string | undefined> {
-    await Promise.allSettled([this.#current(this.#failure === undefined ? KEYS_FRESH_MS : 0)]);
-    return this.#failure?.message;
+    await this.#reloadIfOlder(this.#failure === undefined ? KEYS_FRESH_MS : 0)?.brief;
+    const isSlow = this.#failure === undefined && this.#loading !== undefined && this.#within(KEYS_FRESH_MS) === undefined;
+    return (isSlow ? this.#unusable(`it did not answer within ${PATIENCE_MS / 1_000} s`) : this.#failure)?.message;
   }
 
   /**
@@ -122,7 +135,7 @@ export class Provider {
     let answer: Response;
     let json: unknown;
     try {
-      answer = await fetch(url, { ...request, redirect: "manual", signal: late.signal });
+      answer = await fetchWithinOrigin(url, { ...request, signal: late.signal }, request.method === "POST" ? [] : ALL_REDIRECTS);
       json = answer.body && (await jsonIn(answer.body));
     } catch (error) {
       const why = late.signal.aborted ? `did not answer within ${ANSWER_MS / 1_000} s` : `cannot be read: ${messageOf(error)}`;
@@ -136,6 +149,11 @@ export class Provider {
       throw invalidToken(
         `The ${what} refused the token with status 401${code}. It needs a valid access token, which programs send as WebIdentityAccessToken.`,
       );
+    if (ALL_REDIRECTS.includes(answer.status)) {
+      const rule = `only a few redirects of a GET within ${new URL(url).origin} are followed`;
+      const target = quoteUntrusted(answer.headers.get("location")?.replace(/[?#].*/s, ""));
+      throw this.#unusable(`its ${what} answered with status ${answer.status} and the location ${target}, but ${rule}`);
+    }
     if (!answer.ok) throw this.#unusable(`its ${what} answered with status ${answer.status}${code}`, object?.error);
     if (object === undefined) throw this.#unusable(`its ${what} did not answer with a JSON object`);
     return object;
@@ -148,20 +166,31 @@ export class Provider {
     return await this.call(USER_INFO, url, { headers: { authorization: `Bearer ${accessToken}` } });
   }
 
-  /** Fetches the document and the keys again if they are older than `ageMs`, unless that has just been tried. */
   async #current(ageMs: number): Promise<Loaded> {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const within = (ms: number): Loaded | undefined =>
-      this.#loaded && nowMs - this.#loaded.atMs < ms ? this.#loaded : undefined;
-    if (!within(ageMs) && nowMs - this.#triedAtMs >= (within(KEYS_USABLE_MS) ? REFETCH_MS : RETRY_MS)) {
-      this.#loading ??= this.#reload().finally(() => {
-        this.#loading = undefined;
-      });
-      await this.#loading;
-    }
-    const loaded = within(KEYS_USABLE_MS);
+    const loading = this.#reloadIfOlder(ageMs);
+    await loading?.brief;
+    if (this.#within(KEYS_USABLE_MS) === undefined) await loading?.done;
+    const loaded = this.#within(KEYS_USABLE_MS);
     if (loaded === undefined) throw this.#failure;
     return loaded;
+  }
+
+  #within(ageMs: number): Loaded | undefined {
+    return this.#loaded && this.#runtime.clock.monotonicMs() - this.#loaded.atMs < ageMs ? this.#loaded : undefined;
+  }
+
+  /** Fetches the document and the keys again if they are older than `ageMs`, unless that has just been tried. */
+  #reloadIfOlder(ageMs: number): Loading | undefined {
+    const { clock, timers } = this.#runtime;
+    const pauseMs = this.#within(KEYS_USABLE_MS) ? REFETCH_MS : RETRY_MS;
+    if (this.#within(ageMs) || clock.monotonicMs() - this.#triedAtMs < pauseMs) return undefined;
+    if (this.#loading === undefined) {
+      const done = this.#reload().finally(() => {
+        this.#loading = undefined;
+      });
+      this.#loading = { done, brief: withTimeout(timers, PATIENCE_MS, done) };
+    }
+    return this.#loading;
   }
 
   async #reload(): Promise<void> {

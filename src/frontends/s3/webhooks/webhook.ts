@@ -1,9 +1,10 @@
 /** An HTTP endpoint that receives event notifications. The gateway's operator configures its URL. */
 
-import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { fetchWithinOrigin, REPEATING_REDIRECTS } from "../../iam/fetch-within-origin.ts";
+import { type Pace, RequestWindow } from "./request-window.ts";
 
 export type RecordFormat = "minio" | "aws";
 
@@ -17,11 +18,13 @@ export interface WebhookOptions {
   readonly scheme?: string | undefined;
   /** Only for a webhook from MinIO's variables: the format that the operator asks for, or the one that the cluster has stored. */
   readonly format?: RecordFormat | "stored";
+  /** How long the receiver may take for an answer. The default is a minute. */
+  readonly timeoutMs?: number | undefined;
 }
 
-const ANSWER_MS = 15_000;
-/** How many notifications are sent at a time. */
-const IN_FLIGHT_MAX = 16;
+const TIMEOUT_MS_DEFAULT = 60_000;
+/** An answer counts as quick if it takes less than this share of the timeout. */
+const QUICK_SHARE = 0.25;
 /** At most this much of an answer is read. Its content does not matter, but reading it lets the connection be reused. */
 const ANSWER_BYTES_MAX = 64 * 1024;
 /** These statuses describe the receiver or a proxy in front of it. Any other failure may concern only one notification. */
@@ -35,7 +38,7 @@ export class Webhook {
   gaps = 0;
   readonly #options: WebhookOptions;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
-  readonly #slots = new Semaphore(IN_FLIGHT_MAX);
+  readonly #window = new RequestWindow();
 
   constructor(options: WebhookOptions, runtime: Pick<Runtime, "clock" | "timers">) {
     this.name = options.name;
@@ -48,42 +51,42 @@ export class Webhook {
    * @throws QdfsError NODE_UNREACHABLE: the receiver is down or overloaded
    */
   async notify(notification: string): Promise<number | undefined> {
-    await this.#slots.wait();
-    const { clock } = this.#runtime;
+    await this.#window.enter();
+    const { clock, timers } = this.#runtime;
+    const { timeoutMs = TIMEOUT_MS_DEFAULT } = this.#options;
     const beganMs = clock.monotonicMs();
-    let outcome: keyof Webhook["times"] = "failed";
-    try {
-      const refusal = await this.#post(notification);
-      if (refusal === undefined) outcome = "done";
-      return refusal;
-    } finally {
-      this.times[outcome].observe(clock.monotonicMs() - beganMs);
-      this.#slots.give();
-    }
+    const late = new AbortController();
+    const cancel = timers.after(timeoutMs, () => late.abort());
+    const answer = await this.#post(notification, late.signal).catch((error: unknown) =>
+      late.signal.aborted
+        ? `did not answer within ${timeoutMs / 1_000} s; if it needs longer, raise QDFS_WEBHOOK_TIMEOUT`
+        : `cannot be reached: ${messageOf(error)}`,
+    );
+    cancel();
+    const tookMs = clock.monotonicMs() - beganMs;
+    const pace: Pace = tookMs < timeoutMs * QUICK_SHARE ? "quick" : "slow";
+    this.#window.leave(late.signal.aborted && typeof answer === "string" ? "timed out" : pace);
+    this.times[typeof answer !== "string" && answer.ok ? "done" : "failed"].observe(tookMs);
+    if (typeof answer === "string") throw new QdfsError("NODE_UNREACHABLE", `the webhook ${answer}`);
+    if (UNAVAILABLE.includes(answer.status))
+      throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
+    return answer.ok ? undefined : answer.status;
   }
 
-  async #post(body: string): Promise<number | undefined> {
+  async #post(body: string, signal: AbortSignal): Promise<Response> {
     const { url, token, scheme = "Bearer" } = this.#options;
     const headers = { "content-type": "application/json", ...(token !== undefined && { authorization: `${scheme} ${token}` }) };
-    const late = new AbortController();
-    const cancel = this.#runtime.timers.after(ANSWER_MS, () => late.abort());
-    try {
-      // A redirection could lead to a server that the operator has not allowed.
-      const answer = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal: late.signal });
-      let readBytes = 0;
-      for await (const piece of answer.body ?? []) {
-        readBytes += piece.length;
-        if (readBytes > ANSWER_BYTES_MAX) break;
-      }
-      if (UNAVAILABLE.includes(answer.status))
-        throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
-      return answer.ok ? undefined : answer.status;
-    } catch (error) {
-      if (isOperatingFailure(error)) throw error;
-      const why = late.signal.aborted ? `there was no answer within ${ANSWER_MS / 1_000} s` : messageOf(error);
-      throw new QdfsError("NODE_UNREACHABLE", `the webhook cannot be reached: ${why}`);
-    } finally {
-      cancel();
-    }
+    const answer = await fetchWithinOrigin(url, { method: "POST", headers, body, signal }, REPEATING_REDIRECTS);
+    // The status is the receiver's verdict, even if the body after it is cut off or never ends.
+    await skipBody(answer).catch(() => {});
+    return answer;
+  }
+}
+
+async function skipBody({ body }: Response): Promise<void> {
+  let readBytes = 0;
+  for await (const piece of body ?? []) {
+    readBytes += piece.length;
+    if (readBytes > ANSWER_BYTES_MAX) break;
   }
 }

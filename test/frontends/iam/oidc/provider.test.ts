@@ -16,8 +16,8 @@ const START_SEC = 1_000_000_000;
 function scene(remote: TestProvider, changes = {}) {
   let nowMs = START_SEC * 1_000;
   const [timeouts, warnings] = [new Set<() => void>(), []];
-  const after = (_, work) => {
-    timeouts.add(work);
+  const after = (delayMs, work) => {
+    timeouts.add(Object.assign(work, { delayMs }));
     return () => timeouts.delete(work);
   };
   remote.nowMs = () => nowMs;
@@ -150,7 +150,46 @@ test("an answer that never ends is given up", async () => {
   const checking = check();
   await until(() => remote.requests.length > 0);
   for (const expire of timeouts) expire();
-  expect(await checking).toContain("did not answer within 5 s");
+  expect(await checking).toContain("did not answer within 30 s");
+});
+
+test("a slow provider is reported early, but a sign-in waits for it unless there are cached keys", async () => {
+  using remote = new TestProvider();
+  const { provider, check, pass, timeouts } = scene(remote);
+  const keys = Promise.withResolvers<Response>();
+  const losePatience = async (requests: number) => {
+    await until(() => remote.requests.length === requests);
+    for (const expire of timeouts) if (expire.delayMs === 5_000) expire();
+  };
+  remote.intercept = (path) => (path === "/keys" ? keys.promise : undefined);
+  const [first, problem] = [check(), provider.problem()];
+  await losePatience(2);
+  expect(await problem).toContain("did not answer within 5 s");
+  keys.resolve(Response.json(await remote.keySet()));
+  expect([await first, await provider.problem()]).toEqual(["valid", undefined]);
+
+  pass(4_000);
+  remote.intercept = () => new Promise(() => {});
+  const second = check();
+  await losePatience(3);
+  expect([await second, await check()]).toEqual(["valid", "valid"]);
+});
+
+test.each([301, 302, 303, 307, 308])("a GET follows a %d within the origin, but a POST does not", async (status) => {
+  using remote = new TestProvider();
+  const { provider, check } = scene(remote, { configUrl: `${remote.url}/old${DISCOVERY_PATH}` });
+  const redirect = (location: string) => new Response("moved", { status, headers: { location } });
+  remote.intercept = (path) => (path.startsWith("/old/") ? redirect(path.slice("/old".length)) : undefined);
+  expect(await check()).toBe("valid");
+  const headers = { authorization: `Bearer ${await remote.token()}` };
+  expect(await provider.call("it", `${remote.url}/old/userinfo`, { headers })).toEqual({ sub: "alice-id" });
+  await expect(provider.call("it", `${remote.url}/old/token`, { method: "POST", body: "a" })).rejects.toThrow(
+    `status ${status} and the location "/token"`,
+  );
+  remote.intercept = redirect;
+  remote.requests.length = 0;
+  await expect(provider.call("it", `${remote.url}/loop`)).rejects.toThrow("only a few redirects");
+  expect(remote.requests).toHaveLength(6);
 });
 
 test("a file of keys is read again, and all of its keys are tried for a token that names none", async () => {
