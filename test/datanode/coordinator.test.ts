@@ -196,6 +196,13 @@ test.each([
   expect(await source.fromOthers(PATH, testMap().partitions[0], testVersion(1, SMALL))).toMatchObject(expected);
 });
 
+test("the error for lost content says what each replica holds, also the one that asks", async () => {
+  const call = (node: number) => (node === 2 ? FETCHES.damaged() : FETCHES.missing());
+  const source = new ContentSource({}, { self: 1, inOrder: (nodes) => nodes, call });
+  const { error } = await source.fromOthers(PATH, testMap().partitions[0], testVersion(1, SMALL));
+  expect(error.message).toContain("(dn-1: has no intact copy; dn-2: holds damaged bytes; dn-3: does not hold the bytes)");
+});
+
 test.each([
   ["no longer a replica gives up at once", undefined, "CONFIGURATION_STALE", 1],
   ["still a replica tries again", 2, undefined, 2],

@@ -50,6 +50,7 @@ export class ContentSource {
     const tally = new Tally(configuration, () => 1);
     const what = `the content of version ${version.version} of ${path}`;
     if (version.sizeBytes === 0) return { bytes: NO_BYTES };
+    tally.no(this.#peers.self, "has no intact copy");
     let lost = true;
     for (const node of this.#peers.inOrder(replicasOf(configuration))) {
       if (node === this.#peers.self) continue;
