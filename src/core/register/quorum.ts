@@ -57,8 +57,9 @@ export class Tally {
   readonly #no = new Map<NodeNumber, string>();
   /** The nodes in `#no` that answered ACCESS_DENIED. */
   readonly #denying = new Set<NodeNumber>();
-  /** The nodes in `#no` whose disks are full. */
+  /** Whether a node has answered that its disk is damaged. */
   #hasDamage = false;
+  /** The nodes in `#no` whose disks are full. */
   readonly #full = new Set<NodeNumber>();
   /** The node in `#no` that was never asked. */
   #skipped: NodeNumber | undefined;
