@@ -32,6 +32,8 @@ export interface Hooks {
   readonly flush: (entry: Entry) => boolean;
   /** Whether a quota refuses writes to the entry. */
   readonly isOverQuota: (entry: Entry) => boolean;
+  /** Whether these bytes of the entry include a bad sector. */
+  readonly isUnreadable: (entry: Entry, start: number, end: number) => boolean;
   /** Whether the bytes of the entry change without a write, and must not be cached. */
   readonly isLive: (entry: Entry) => boolean;
 }
@@ -240,6 +242,7 @@ export class FuseServer {
   }
 
   #read(offset: number, sizeBytes: number): void {
+    if (this.#hooks.isUnreadable(this.#file(), offset, offset + sizeBytes)) throw new Refusal(EIO);
     this.#replyBytes += this.#file().read(this.#reply.subarray(REPLY_HEADER_BYTES, REPLY_HEADER_BYTES + sizeBytes), offset);
   }
 

@@ -7,6 +7,8 @@ export type Order =
   | { readonly do: "flush-rule"; readonly path: string; readonly flush: FlushBehaviour }
   /** Writes to files whose path matches fail with EDQUOT from now on. Null: to none. */
   | { readonly do: "quota"; readonly path: string | null }
+  /** Reads that include this byte of a file whose path matches fail with EIO from now on. */
+  | { readonly do: "bad-sector"; readonly path: string; readonly offset: number }
   /** From now on, keeps what a power loss would leave at random writes, renames and flushes. Each of these is a moment. */
   | { readonly do: "watch"; readonly disk: string; readonly chance: number; readonly seed: number }
   /** Sets the text that is kept with each moment from now on. */

@@ -50,6 +50,11 @@ export class PowerDisks implements AsyncDisposable {
     this.#order({ do: "flush-rule", path: path.source, flush });
   }
 
+  /** Reads of this byte fail with an I/O error, unless the system has cached it. */
+  spoilSector(path: RegExp, offset: number): void {
+    this.#order({ do: "bad-sector", path: path.source, offset });
+  }
+
   /** Writes to files whose path matches fail as with a quota that is used up. Null: no more. */
   useUpQuota(path: RegExp | null): void {
     this.#order({ do: "quota", path: path?.source ?? null });

@@ -25,6 +25,7 @@ class Disks {
   #moments: Moment[] = [];
   #note = "";
   overQuota: RegExp | undefined;
+  readonly badSectors: { readonly path: RegExp; readonly offset: number }[] = [];
 
   flush(entry: Entry): boolean {
     const rule = this.#flushRules.findLast(({ path }) => path.test(entry.path))?.flush ?? "works";
@@ -59,6 +60,9 @@ class Disks {
         return "";
       case "quota":
         this.overQuota = order.path === null ? undefined : new RegExp(order.path);
+        return "";
+      case "bad-sector":
+        this.badSectors.push({ path: new RegExp(order.path), offset: order.offset });
         return "";
       case "watch":
         this.#watched = { disk: order.disk, chance: order.chance, random: seededRandom(order.seed) };
@@ -112,5 +116,7 @@ new FuseServer(DEVICE, disks.root, {
   moment: () => disks.moment(),
   flush: (entry) => disks.flush(entry),
   isOverQuota: (entry) => disks.overQuota?.test(entry.path) ?? false,
+  isUnreadable: (entry, start, end) =>
+    disks.badSectors.some(({ path, offset }) => start <= offset && offset < end && path.test(entry.path)),
   isLive: (entry) => entry === control,
 }).run();

@@ -5,8 +5,8 @@
  * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served. A stripe that a client has written is
  * compared with its chunk's checksum in the first pass that meets it.
  *
- * Before that, the database checks its records and indexes (NodeStore.checkStep). Bytes in the system's cache are read from
- * there.
+ * Before that, the database checks its records and indexes (NodeStore.checkStep). That begins by dropping the database
+ * from the caches, which would hide a bad sector until the next start.
  *
  * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.

@@ -10,6 +10,7 @@ import { inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage
 import { codeOf, ignoreFailure } from "../../../src/core/base/errors.ts";
 import { xxHash32 } from "../../../src/core/base/xxhash.ts";
 import { DAMAGED_HEAD, type NodeWrites } from "../../../src/core/datanode-ports.ts";
+import { canLosePower, PowerDisks } from "../../power/power-disks.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, ballotOf, bytes, NODE_MAP, writes } from "../conformance/node-writes.ts";
@@ -363,4 +364,31 @@ test("an erasure with a wrong path does not announce the end of a file that exis
   sql("UPDATE erased SET path = '/f1500'");
   open();
   expect(store.changesAfter(901, 9).changes).toEqual([]);
+});
+
+test.each(["a record", "the pointer map"])(
+  "a check finds a sector of %s that has gone bad since SQLite cached it",
+  async (what) => {
+    await fill();
+    const start = what === "a record" ? pagesOf("accepted")[1] : LARGE_PAGE_BYTES;
+    open();
+    expect(check()).toEqual([]);
+    // Another process writes, because closing the file here would release SQLite's locks.
+    await Bun.$`dd if=/dev/zero of=${file} bs=4096 seek=${start / 4096} count=1 conv=notrunc`.quiet();
+    expect(check()).toContain(what === "a record" ? "records" : "tables");
+  },
+);
+
+test.if(LONG && canLosePower)("a check meets a read error that the system's cache has hidden", async () => {
+  await fill();
+  const offset = pagesOf("accepted")[1];
+  await using disks = new PowerDisks();
+  const healthy = file;
+  file = join(disks.add("failing"), "node.db");
+  writeFileSync(file, readFileSync(healthy));
+  open();
+  expect(check()).toEqual([]);
+  disks.spoilSector(/node\.db$/, offset);
+  expect(check()).toContain("records");
+  store.close();
 });

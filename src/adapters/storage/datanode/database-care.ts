@@ -39,7 +39,7 @@ export class DatabaseCare {
   }
 
   beginCheck(): void {
-    this.#checking = this.#check.all();
+    this.#checking = this.#check.allFromDisk();
   }
 
   checkStep(): boolean {

@@ -38,6 +38,12 @@ export class DatabaseCheck {
     this.#store = store;
   }
 
+  /** As `all`, but no cache hides a sector that has gone bad since it was last read. */
+  *allFromDisk(): Steps {
+    yield* this.#store.database.dropCaches();
+    yield* this.all();
+  }
+
   /** Checks everything. Afterwards, the known damage is what it has found. */
   *all(): Steps {
     const { database, tables, tryWrite } = this.#store;
@@ -55,6 +61,8 @@ export class DatabaseCheck {
     damage.attempt("tables", () => tables.metaSums.verify());
     tryWrite(() => dropSetAsideTables(database));
     damage.endCheck();
+    // The scans miss the schema, the free pages and the pointer maps. Damage that they have found would only be named twice.
+    if (damage.isEmpty) damage.attempt("tables", () => database.checkAsAtStart());
     if (!damage.has("chunks")) yield* this.#store.recount();
   }
 

@@ -3,10 +3,7 @@
  * is renamed, which reads none of its pages, and is dropped only if the whole database can be verified in the same transaction.
  */
 import { MIB } from "../../../core/limits.ts";
-import { type Database, damaged } from "../sqlite/sqlite.ts";
-
-/** The DataNode is blocked while the database is verified. A start verifies databases up to the same size. */
-const VERIFIED_BYTES_MAX = 256 * MIB;
+import { type Database, damaged, QUICK_CHECK_BYTES_MAX } from "../sqlite/sqlite.ts";
 
 function setAsideTables(database: Database): readonly string[] {
   return database.prepare<[string]>("SELECT name FROM sqlite_schema WHERE name GLOB 'damaged_*'").rows().flat();
@@ -20,7 +17,7 @@ export function setTableAside(database: Database, table: string): void {
 /** @throws QdfsError DATA_DIR_UNUSABLE if they stay in a database that the next start will verify; STORAGE_FULL */
 export function dropSetAsideTables(database: Database): void {
   const tables = setAsideTables(database);
-  if (tables.length === 0 || database.usedBytes() > VERIFIED_BYTES_MAX) return;
+  if (tables.length === 0 || database.usedBytes() > QUICK_CHECK_BYTES_MAX) return;
   database.transaction(() => {
     for (const table of tables) database.exec(`DROP TABLE ${table}`);
     if (database.prepare<[string]>("PRAGMA quick_check(1)").row()?.[0] !== "ok")

@@ -7,10 +7,10 @@ const POSIX_FADV_DONTNEED = 4;
 
 let libc: LibcCalls<"posix_fadvise"> | undefined;
 
-/** Makes the next read ask the file system. */
-export function dropCachedPages(file: number): void {
+/** Makes the next read ask the file system. A length of 0 reaches to the end of the file. */
+export function dropCachedPages(file: number, start = 0, lengthBytes = 0): void {
   libc ??= tryLoadLibc(["posix_fadvise"]);
-  libc?.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+  libc?.posix_fadvise(file, start, lengthBytes, POSIX_FADV_DONTNEED);
 }
 
 /** Copies an open file, which may have been deleted, into a new file, and flushes that. Returns the number of bytes. */

@@ -6,7 +6,7 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, fdatasync, fdatasyncSync, renameSync } from "node:fs";
+import { closeSync, fdatasync, fdatasyncSync, fstatSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -18,6 +18,7 @@ import { MIB } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
+import { dropCachedPages } from "../files/file-copy.ts";
 import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
@@ -48,6 +49,11 @@ export const SMALL_PAGE_BYTES = 4096;
  * needs the same system calls for a page, whatever its size.
  */
 export const LARGE_PAGE_BYTES = 16_384;
+
+/** Up to this size, every start checks the whole database, which takes about a second. A larger one is checked after it was copied. */
+export const QUICK_CHECK_BYTES_MAX = 256 * MIB;
+/** The system needs some milliseconds to drop this much of a file from its cache. */
+const UNCACHED_STEP_BYTES = 32 * MIB;
 
 export type SqlValue = string | number | Uint8Array | null;
 
@@ -454,6 +460,27 @@ export class Database {
     return pageFileOf(this.#openFile());
   }
 
+  /**
+   * Makes later reads come from the disk, a part of the file in each step. The system keeps the pages that it has yet to write,
+   * and some file systems, such as ZFS, have a cache of their own.
+   */
+  *dropCaches(): Generator<undefined, void> {
+    for (const file of [this.#openFile(), this.#openLog()])
+      for (let start = 0; start < fstatSync(file).size; start += UNCACHED_STEP_BYTES) {
+        dropCachedPages(file, start, UNCACHED_STEP_BYTES);
+        yield;
+      }
+    this.reading(() => this.#driver.pragma("shrink_memory"));
+  }
+
+  /** Makes the check on which the next start depends. @throws QdfsError DATA_DIR_UNUSABLE */
+  checkAsAtStart(): void {
+    this.reading(() => {
+      this.#driver.prepare("SELECT * FROM sqlite_schema").all();
+      if (fstatSync(this.#openFile()).size <= QUICK_CHECK_BYTES_MAX) quickCheck(this.#driver, this.path);
+    });
+  }
+
   /** Runs statements without parameters. Must run within a transaction. */
   exec(sql: string): void {
     this.#driver.exec(sql);
@@ -687,6 +714,12 @@ function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMA
   driver.pragma("temp_store = MEMORY");
 }
 
+/** SQLite's verdict has several lines, of which the first only names the database. */
+function quickCheck(driver: Connection, path: string): void {
+  const verdict = String(driver.pragma("quick_check(1)", { simple: true }));
+  if (verdict !== "ok") throw damaged(path, verdict.split("\n").find((line) => !line.startsWith("***")) ?? verdict);
+}
+
 /**
  * Checks without writing whether a database is readable and intact, and which format it has.
  * @returns its format, 0 for an empty one
@@ -696,10 +729,7 @@ export function inspectDatabase(path: string, thorough: boolean, key?: SealingKe
   const inspect = (driver: Connection): number => {
     const format = userVersionOf(driver);
     driver.prepare("SELECT count(*) FROM sqlite_schema").get();
-    if (thorough) {
-      const verdict = driver.pragma("quick_check(1)", { simple: true });
-      if (verdict !== "ok") throw damaged(path, String(verdict));
-    }
+    if (thorough) quickCheck(driver, path);
     return format;
   };
   try {
