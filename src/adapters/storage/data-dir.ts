@@ -21,7 +21,6 @@ import { adviseWriteAccess } from "../../core/base/container-advice.ts";
 import { assert, codeOf, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
-import { MIB } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
 import { claimDirectory } from "./claims/claim.ts";
 import { CLAIM_FILE } from "./claims/claim-file.ts";
@@ -35,17 +34,22 @@ import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { volumeOf } from "./files/volume.ts";
 import { refuseDamagedLog } from "./pages/damaged-log.ts";
-import { adviseOnDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
+import { IF_TORN, refusalOfDamage, refuseUnfinishedSalvage, salvageCommand, withDamageAdvice } from "./salvage-advice.ts";
 import { noteMissingLog } from "./sqlite/missing-log.ts";
 import { containsItsLog, lostItsLog } from "./sqlite/open-mark.ts";
-import { inspectDatabase, isDamage, lockFile, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
+import {
+  damaged,
+  inspectDatabase,
+  isDamage,
+  lockFile,
+  QUICK_CHECK_BYTES_MAX,
+  refuseNewerFormat,
+  setAsideMismatchedLog,
+} from "./sqlite/sqlite.ts";
 import { adviseOnLostMap } from "./supernode/lost-map-advice.ts";
 import { repairMap } from "./supernode/map-repair.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
 import { isProbeFile, lockFailure, requireUsableVolume } from "./volume-check.ts";
-
-/** Up to this size, every start checks the whole database (about a second). A larger one is checked only after it was copied. */
-const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 
 export interface DataDir {
   readonly path: string;
@@ -80,8 +84,6 @@ const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", su
 const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
 const LOST_VOTES =
   "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node";
-const IF_TORN =
-  "Keep this directory. If it is a file copy of a running server, the database may have changed while it was read: copy it again, or restore another backup into an empty directory. Backups by `qdfs backup --to` do not have this risk";
 export const LOCK = "lock.db";
 /** The leftovers of an interrupted first start, which an empty data directory may contain. */
 const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
@@ -395,16 +397,14 @@ function checkDatabase(path: string, identity: Identity, key: SealingKey | undef
     if (setAsideLog !== undefined) return setAsideLog; // the whole database was checked for that
     const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || lacksLog || wasCopied(path, LOCK), key);
     refuseNewerFormat(file, format, FORMAT[role]);
-    const ifOnlyCopy = role === "datanode" ? `. If no other copy exists, ${salvageCommand(path)} names what is lost` : "";
-    if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}${ifOnlyCopy}`);
+    if (format === 0)
+      throw role === "datanode" ? damaged(file, "it is empty") : unusable(path, `${DATABASE[role]} is empty: ${lost}`);
     return undefined;
   } catch (error) {
     if (!(error instanceof QdfsError) || !isDamage(error)) throw withDamageAdvice(error, path, identity);
-    throw new QdfsError(
-      error.code,
-      `${error.message}. ${IF_TORN}. ${role === "datanode" ? adviseOnDamage(path, identity) : adviseOnLostMap(path)}`,
-      error.details,
-    );
+    const isCopy = wasCopied(path, LOCK);
+    if (role === "datanode") throw refusalOfDamage(error, { path, identity, key }, isCopy);
+    throw new QdfsError(error.code, `${error.message}. ${adviseOnLostMap(path)}${isCopy ? `. ${IF_TORN}` : ""}`, error.details);
   } finally {
     for (const stray of strays) rmSync(stray, { force: true });
   }

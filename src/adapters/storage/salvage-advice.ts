@@ -4,24 +4,55 @@ import { basename, dirname, join, resolve } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
+import { FailingFile } from "./files/failing-file.ts";
 import type { Identity } from "./files/identity.ts";
-import { isDamage } from "./sqlite/sqlite.ts";
+import type { SealingKey } from "./files/sealing-key.ts";
+import { describeCutOff, IF_CUT_OFF } from "./pages/cut-off.ts";
+import { pagesOf, statedPageBytes } from "./pages/pages.ts";
+import { isDamage, LARGE_PAGE_BYTES } from "./sqlite/sqlite.ts";
 
 /** This file exists while a salvage exchanges the databases (salvage/swap.ts). */
 export const SALVAGE_PLAN = "salvage.json";
+
+export const IF_TORN =
+  "If this directory was copied from a running server, copy it again instead, because the database may have changed while it was read";
+
+interface DamagedDirectory {
+  readonly path: string;
+  readonly identity: Identity;
+  readonly key: SealingKey | undefined;
+}
 
 export function salvageCommand(dataDir: string): string {
   return `\`${shellCommand`qdfs salvage ${resolve(dataDir)}`}\``;
 }
 
 /** The cluster map is in the damaged database, so only the layout hints at other disks. The salvage itself reads the map. */
-export function adviseOnDamage(dataDir: string, { node, dataKey }: Identity): string {
+function adviseOnDamage(dataDir: string, { node, dataKey }: Identity, opening = "To repair the database"): string {
   const has = (name: string): boolean => existsSync(join(dirname(resolve(dataDir)), name));
   const isOnlyDisk = basename(dataDir) === "dn1" && has("node_count") && !has("dn2") && !has("machine.json");
   const command = `${salvageCommand(dataDir)}${dataKey === undefined ? "" : " with the server's --key-file"}`;
   const salvage = `stop the server, and run ${command}, which rescues the intact records and names what is lost`;
-  if (isOnlyDisk) return `To repair the database, ${salvage}`;
-  return `Only if other DataNodes have its data, use an empty directory in its place, and run \`${shellCommand`qdfs replace ${nodeName(node)}`}\`. Otherwise ${salvage}`;
+  if (isOnlyDisk) return `${opening}, ${salvage}`;
+  return `If other DataNodes have its data, keep this directory, put an empty one in its place, and run \`qdfs doctor\`, which says how to replace ${nodeName(node)}. Otherwise ${salvage}`;
+}
+
+/** The refusal of a start on a damaged node.db. It names the cause, and then the step that fits this cause. */
+export function refusalOfDamage(error: QdfsError, { path, identity, key }: DamagedDirectory, isCopy: boolean): QdfsError {
+  const file = join(path, "node.db");
+  const cutOff = findCutOff(file, key);
+  const message =
+    cutOff === undefined
+      ? `${error.message}. ${adviseOnDamage(path, identity)}${isCopy ? `. ${IF_TORN}` : ""}`
+      : `the database is damaged: ${file} ${cutOff}. ${IF_CUT_OFF}. ${adviseOnDamage(path, identity, "Otherwise")}`;
+  return new QdfsError(error.code, message, error.details);
+}
+
+/** The database must not be open, because closing the file would release SQLite's locks. */
+function findCutOff(path: string, key: SealingKey | undefined): string | undefined {
+  using file = new FailingFile(path);
+  using log = new FailingFile(`${path}-wal`);
+  return describeCutOff(file, pagesOf(file, log, statedPageBytes(file, LARGE_PAGE_BYTES), key));
 }
 
 /** Adds the advice to an error about a damaged or unreadable node.db. Other errors are returned unchanged. */

@@ -162,7 +162,7 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
     },
     "a member without its database": { reason: "this node has lost its votes", prepare: (path) => rmSync(join(path, "node.db")) },
     "a member with an empty database": {
-      reason: "this node has lost its votes",
+      reason: "node.db is empty. If this is a copy of a failing disk",
       prepare: (path) => {
         for (const name of ["node.db", "node.db-wal"]) truncateSync(join(path, name), 0);
       },
@@ -230,6 +230,22 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
       message: expect.stringContaining("the database is damaged"),
     });
     expect(contents(path)).toEqual(before);
+  });
+
+  test("the refusal of a damaged database has one line, and discusses copies only for a copy", async () => {
+    const path = await member();
+    SqliteNodeStore.open(join(path, "node.db"), "abababababababab").close();
+    open(path).close();
+    damage(join(path, "node.db"), 2 * LARGE_PAGE_BYTES, 2048);
+    expect(refusal(path).message).toMatch(/^the database is damaged: .*qdfs salvage.*names what is lost$/);
+    expect(refusal(path).message).not.toMatch(/\*\*\*|cut off/);
+  });
+
+  test("a database that is cut off", async () => {
+    const path = await member();
+    SqliteNodeStore.open(join(path, "node.db"), "abababababababab").close();
+    truncateSync(join(path, "node.db"), 3 * LARGE_PAGE_BYTES + 4096);
+    expect(refusal(path).message).toMatch(/is cut off after 52.0 KiB of .*old disk may still have the rest.*qdfs salvage/);
   });
 
   test("a file in the directory's place", () => {

@@ -1,9 +1,11 @@
 /** Follows docs/operations/damaged-database.md on real servers whose node.db has been overwritten in places. */
 import { expect, test } from "bun:test";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { dropCachedPages } from "../../../src/adapters/storage/files/file-copy.ts";
 import { withReadOnly } from "../../../src/adapters/storage/sqlite/read-only.ts";
 import { block } from "../../install/shell.ts";
+import { canLosePower, PowerDisks } from "../../power/power-disks.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
@@ -112,4 +114,37 @@ test.if(LONG)("with replicas, the scrub repairs a record, and a replaced disk lo
   await store.type("replace", { node });
   await store.type("check");
   await store.expectRestored();
+});
+
+test.if(LONG && canLosePower)("a disk with a read error is copied whole, while a plain copy is reported as cut off", async () => {
+  const store = await savedStore(1);
+  {
+    await using _ = await store.start();
+    await store.run("mkdir many; for n in $(seq 200); do head -c 1500 /dev/urandom > many/$n; done; qdfs put -r many /many");
+  }
+  await using disks = new PowerDisks();
+  const failing = disks.add("failing");
+  await store.run(`cp -r d1/. ${failing}`);
+  const database = readFileSync(store.databaseOn("d1"));
+  const badOffset = database.indexOf(readFileSync(join(store.home, "many/20")).subarray(0, 100));
+  disks.spoilSector(/dn1\/node\.db$/, badOffset);
+  const file = openSync(join(failing, "dn1/node.db"), "r");
+  dropCachedPages(file);
+  closeSync(file);
+
+  expect(await store.run(`cp -a ${failing} plain`, false)).toContain("Input/output error");
+  expect(await store.run("qdfs salvage plain --dry-run")).toMatch(/^warning: .*is cut off .*old disk may still have the rest/);
+
+  rmSync(join(store.home, "d1"), { recursive: true });
+  const commands = block(PAGE, "failing-disk").replace("/data1", failing).replaceAll("/mnt/new", join(store.home, "d1"));
+  expect(await store.run(commands)).toContain("node.db has bad sectors");
+  const sector = badOffset - (badOffset % 4096);
+  expect(readFileSync(store.databaseOn("d1")).equals(database.fill(0, sector, sector + 4096))).toBe(true);
+  expect(statSync(store.databaseOn("d1")).mode).toBe(statSync(join(failing, "dn1/node.db")).mode);
+  expect(await store.run("qdfs salvage /data --accept-lost-settings")).not.toContain("cut off");
+  await using _ = await store.start();
+  const intact = await store.run(
+    "qdfs get -r /many back >/dev/null 2>&1 || true; for n in $(seq 200); do cmp -s many/$n back/$n && echo || true; done",
+  );
+  expect(intact.length).toBeWithin(190, 200);
 });

@@ -3,6 +3,7 @@
 import type { ByteSource } from "../files/failing-file.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type LogFrames, NO_FRAMES, readLogFrames } from "../sqlite/log-frames.ts";
+import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { CIPHER_RESERVED_BYTES, decryptPage } from "./page-cipher.ts";
 
 export interface Pages {
@@ -20,6 +21,12 @@ export function pageDecoder(key: SealingKey | undefined): (number: number, page:
   if (key === undefined) return (_, page) => page;
   const secret = Buffer.from(key.derived("database"));
   return (number, page) => (decryptPage(secret, number, page) ? page : page.fill(0)).subarray(0, -CIPHER_RESERVED_BYTES);
+}
+
+/** The page size in the header, or `usualBytes` if that is damaged. */
+export function statedPageBytes(file: ByteSource, usualBytes: number): number {
+  const stated = file.read(16, 2).readUInt16BE(0);
+  return [SMALL_PAGE_BYTES, LARGE_PAGE_BYTES].includes(stated) ? stated : usualBytes;
 }
 
 /** The caller names the page size, because the header may be damaged. */

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { FailingFile } from "../files/failing-file.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import type { Value } from "../pages/cells.ts";
-import { type Pages, pagesOf } from "../pages/pages.ts";
+import { describeCutOff } from "../pages/cut-off.ts";
+import { type Pages, pagesOf, statedPageBytes } from "../pages/pages.ts";
 import type { LogStamp } from "../sqlite/log-stamp.ts";
 import { looksClosed } from "../sqlite/missing-log.ts";
 import { lostItsLog } from "../sqlite/open-mark.ts";
-import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { PageScan } from "./page-scan.ts";
 
 export function* rowsOf(pages: Pages, table: string): Generator<readonly Value[], undefined> {
@@ -32,8 +32,7 @@ export class DamagedDatabase {
   constructor(path: string, key: SealingKey | undefined, usualPageBytes: number) {
     this.#file = new FailingFile(path);
     this.#log = new FailingFile(`${path}-wal`);
-    const stated = this.#file.read(16, 2).readUInt16BE(0);
-    const pageBytes = [SMALL_PAGE_BYTES, LARGE_PAGE_BYTES].includes(stated) ? stated : usualPageBytes;
+    const pageBytes = statedPageBytes(this.#file, usualPageBytes);
     const [alone, logged] = [pagesOf(this.#file, undefined, pageBytes, key), pagesOf(this.#file, this.#log, pageBytes, key)];
     const [{ serial, expectsLog }, range] = [stampOf(alone), stampOf(logged)];
     const isMismatched = serial < range.base || serial > range.serial;
@@ -42,6 +41,11 @@ export class DamagedDatabase {
     else if (logged.frames.isDamaged || this.#log.badSectors.size > 0) this.logProblem = "is damaged";
     else if (lostItsLog(path) && Number(readFileSync(`${path}-open`, "utf8")) !== serial) this.logProblem = "is missing";
     else if (expectsLog && looksClosed(path)) this.logProblem = "is missing";
+  }
+
+  /** As `describeCutOff`. */
+  get cutOff(): string | undefined {
+    return describeCutOff(this.#file, this.pages);
   }
 
   get badSectors(): number {

@@ -6,6 +6,7 @@ import { roleForRegister } from "../../../core/register/holdings.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import type { DataDir } from "../data-dir.ts";
 import { chunkPath } from "../datanode/chunk-files.ts";
+import { COPY_RUNBOOK } from "../pages/cut-off.ts";
 import type { DamagedDatabase } from "./damaged-database.ts";
 import { LossFinder } from "./loss-finder.ts";
 import { type Found, PageScan } from "./page-scan.ts";
@@ -119,7 +120,7 @@ function notesOn({ badSectors }: DamagedDatabase, { unchecked, damagedTables }: 
   const lacks = (table: string): boolean => damagedTables.has(table) || damagedTables.has(UNKNOWN_TABLE);
   return [
     badSectors > 0 &&
-      `The disk could not read ${formatCount(badSectors)} of the database's sectors. Move the store to a new disk`,
+      `The disk could not read ${formatCount(badSectors)} of the database's sectors. Move the store to a new disk as in ${COPY_RUNBOOK}`,
     unchecked > 0 &&
       `No checksum was found for ${formatCount(unchecked)} of the records, so a changed bit in their names or metadata would go unnoticed`,
     lacks("chunks") && "The index of chunks was damaged, so unfinished uploads may have to start again",

@@ -14,6 +14,7 @@ import type { DataDir } from "../data-dir.ts";
 import { NODE_MIGRATIONS } from "../datanode/node-schema.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { IF_CUT_OFF } from "../pages/cut-off.ts";
 import { SALVAGE_PLAN } from "../salvage-advice.ts";
 import { LARGE_PAGE_BYTES, refuseNewerFormat } from "../sqlite/sqlite.ts";
 import { DamagedDatabase, rowsOf } from "./damaged-database.ts";
@@ -38,6 +39,8 @@ export interface SalvageOptions {
   /** An existing directory for the work and for the original. The default is the DataNode's own. */
   readonly keepIn: string | undefined;
   readonly runStep: RunStep;
+  /** Is called before the work begins, if the database lacks its end. */
+  readonly onCutOff: (warning: string) => void;
   /** Gets every loss before anything is changed. */
   readonly onLoss: (loss: Loss) => Promise<void>;
 }
@@ -107,6 +110,8 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
   const path = dataDir.file("node.db");
   using source = new DamagedDatabase(path, dataDir.key, LARGE_PAGE_BYTES);
   const markedLevel = checkHeader(dataDir, source);
+  const cutOff = source.cutOff && `${path} ${source.cutOff}. ${IF_CUT_OFF}`;
+  if (cutOff !== undefined) options.onCutOff(cutOff);
   const sizeBytes = source.pages.count * source.pages.pageBytes;
   const isElsewhere = statSync(keepIn).dev !== statSync(dataDir.path).dev;
   requireRoom(keepIn, rewriteRoomBytes(sizeBytes * (isElsewhere ? 2 : 1 + SCRATCH_SHARE)), ROOM_HINT);
@@ -120,6 +125,8 @@ async function prepare(options: SalvageOptions, keepIn: string, work: string): P
     needs.push("--accept-loss");
   };
   const { hasLostSettings, storeLevel, ...rebuilt } = await rebuild({ ...options, source, bench, checkMap });
+  // The summary repeats it, because a long list of losses pushes the warning off the screen.
+  if (cutOff !== undefined) rebuilt.notes.unshift(cutOff);
   const losses = (): Iterable<[string]> => bench.rows("SELECT loss FROM losses");
   for (const [loss] of losses()) await options.onLoss(JSON.parse(loss));
   if ((hasLostSettings || rebuilt.unknown.length > 0) && !options.acceptLostSettings) needs.push("--accept-lost-settings");

@@ -20,6 +20,8 @@ export class SalvageCommand extends QdfsCommand {
       lost or has become older. DIR is the directory of a stopped \`qdfs server\`, one of its disks, or the directory of a
       DataNode. The original is kept in a new folder, \`damaged-TIME\`. If the command is interrupted, run it again.
 
+      If node.db is cut off, as by \`cp\` at a bad sector, the command says so first. The old disk may still have the rest.
+
       Use it for the only copy of your data. If other disks have copies, the command refuses, because \`qdfs replace\` loses
       nothing. Add --accept-loss only if those copies are lost or damaged, too.
 
@@ -85,6 +87,7 @@ export class SalvageCommand extends QdfsCommand {
       ...{ dataDir, superNodes, dryRun, acceptLoss, acceptLostSettings },
       keepIn: this.keepOriginal && madeDirectory(this.keepOriginal),
       runStep: stepsWithProgress(output),
+      onCutOff: (warning) => output.notice(`warning: ${warning}.`),
       onLoss: (loss) => {
         output.row({ type: "loss", ...loss }, formatLoss(loss));
         return output.flush();

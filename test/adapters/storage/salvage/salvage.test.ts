@@ -19,7 +19,7 @@ import { ONLY_DISK, openDisk, putOf, salvaged } from "./stores.ts";
 const temporary = temporaryDirs();
 const SECTOR = 4096;
 const CONSENT = { acceptLoss: true, acceptLostSettings: true };
-const NOTHING_LOST = { changed: true, named: [], unknown: [] };
+const NOTHING_LOST = { changed: true, named: [], unknown: [], warnings: [] };
 const FIRST = Array.from({ length: 60 }, (_, at) => putOf(`/b/file-${at}`, at + 1, at === 30 ? 40_000 : 900));
 const KEYS = putOf("access keys", 70, 50);
 const PUTS = [
@@ -117,6 +117,8 @@ describe.each(["plain", "encrypted", "compacted", "old"])("a database that is %s
     const [[last]] = store.sql("SELECT max(pageno) FROM dbstat WHERE name = 'accepted'");
     fs.truncateSync(store.path, (last - 1) * PAGE - 100);
     const result = await salvaged(store.disk, CONSENT);
+    expect(result.warnings).toEqual([expect.stringMatching(/is cut off after .* the old disk may still have the rest/)]);
+    expect(result.notes[0]).toBe(result.warnings[0]);
     expect(result.records).toBeWithin(30, PUTS.length);
     if (result.unknown.length === 0) expect(pathsOf(result)).toEqual(store.affected());
   });
@@ -131,6 +133,14 @@ describe.each(["plain", "encrypted", "compacted", "old"])("a database that is %s
     expect((await salvaged(store.disk, CONSENT)).unknown.join()).toContain("log is damaged");
     expect(store.affected(LATE)).toEqual([]);
   });
+});
+
+test("a database is not called cut off if its new pages are in the log, or if only its header may be wrong", async () => {
+  using store = await filled("compacted");
+  await store.crashAfter([putOf("/b/large", 300, 200_000)]);
+  expect(await salvaged(store.disk)).toMatchObject(NOTHING_LOST);
+  store.flip(29);
+  expect((await salvaged(store.disk, { dryRun: true })).warnings.join()).toContain("unless its header is wrong");
 });
 
 test("a flipped bit in the structure of a page loses nothing silently", async () => {

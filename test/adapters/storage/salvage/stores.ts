@@ -34,11 +34,13 @@ export function putOf(path: string, counter: number, sizeBytes: number, before?:
 
 export async function salvaged(dataDir: DataDir, options: Partial<SalvageOptions> = {}) {
   const named: Loss[] = [];
+  const warnings: string[] = [];
   const result = await salvage({
     ...{ dataDir, superNodes: [], dryRun: false, acceptLoss: false, acceptLostSettings: false, keepIn: undefined },
     runStep: async (_label, _unit, _total, work) => void [...work],
+    onCutOff: (warning) => void warnings.push(warning),
     onLoss: async (loss) => void named.push(loss),
     ...options,
   });
-  return { ...result, named };
+  return { ...result, named, warnings };
 }
