@@ -73,21 +73,36 @@ export function retentionOf({
  * early. `--keep-versions 0` asks to keep nothing.
  */
 export function retentionOfNewServer(asked: Retention, notice: (text: string) => void): Retention {
-  if (asked.autoPurge !== undefined) return asked;
+  if (asked.autoPurge !== undefined || isPurgingRuledOut(asked, notice)) return asked;
+  notice("when a disk runs low, this cluster purges its trash and old versions, oldest first. `--auto-purge off` turns that off");
+  return { ...asked, autoPurge: true };
+}
+
+/**
+ * The flags to add while a move from MinIO is unfinished. A preparation, or a start that has failed, may have founded the cluster
+ * without the flags that keep automatic purging off. @throws QdfsError BAD_USAGE
+ */
+export function retentionFlagsOfMove(
+  flags: RetentionFlags,
+  notice: (text: string) => void,
+): Pick<RetentionFlags, "autoPurge" | "keepFree"> {
+  const asked = retentionOf(flags);
+  const isOff = asked.autoPurge === undefined ? isPurgingRuledOut(asked, notice) : !asked.autoPurge;
+  return isOff ? { autoPurge: "off", keepFree: flags.keepFree ?? "off" } : {};
+}
+
+function isPurgingRuledOut(asked: Retention, notice: (text: string) => void): boolean {
   const keeping = [
     ...(asked.tombstoneGraceMs === undefined ? [] : ["--tombstone-grace"]),
     ...(asked.orphanAgeMs === undefined ? [] : ["--orphan-age"]),
     ...(asked.keepVersions ? ["--keep-versions"] : []),
     ...(asked.keepForMs === undefined ? [] : ["--keep-for"]),
   ];
-  if (keeping.length > 0) {
-    notice(
-      `automatic purging is off because of ${andList(keeping)}, so deleted and replaced data can fill the disk. \`--auto-purge on\` turns it on`,
-    );
-    return asked;
-  }
-  notice("when a disk runs low, this cluster purges its trash and old versions, oldest first. `--auto-purge off` turns that off");
-  return { ...asked, autoPurge: true };
+  if (keeping.length === 0) return false;
+  notice(
+    `automatic purging is off because of ${andList(keeping)}, so deleted and replaced data can fill the disk. \`--auto-purge on\` turns it on`,
+  );
+  return true;
 }
 
 /** Only a new cluster gets this default, so that an upgrade purges nothing. */

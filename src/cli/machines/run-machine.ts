@@ -34,6 +34,7 @@ import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
 import { nothingToPrepare } from "../flags/prepare-flags.ts";
+import { retentionFlagsOfMove } from "../flags/retention-flags.ts";
 import type { Output } from "../output/output.ts";
 import { stopSignal } from "../process/signals.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
@@ -194,7 +195,11 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     superNodes: { ...plan.superNodes, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
     restored: flags.restored,
     nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
-    superFlags: command.childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
+    superFlags: command.childArguments("supernode", {
+      ...passedOn,
+      ...(move && retentionFlagsOfMove(flags, say)),
+      memory: memoryOf("supernode"),
+    }),
     carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
     onComplete: (storage ?? plan.code) !== undefined && move === undefined ? declareStorage : undefined,
     runtime,

@@ -5,6 +5,7 @@ import type { Client } from "../../client/client.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { pause } from "../../core/base/concurrency/sleep.ts";
 import { Exit, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { oneLine } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
 import { author } from "../../host/local/author.ts";
@@ -174,19 +175,17 @@ export class MinioTakeover implements StartupHooks {
     }
   }
 
-  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, notRedundant, fetched, areRecordsKept }: RemovalCounts): void {
+  #sayRemoved(counts: RemovalCounts): void {
+    const { deletedObjects, keptObjects, withoutCopy, examplesWithoutCopy, notRedundant, fetched, areRecordsKept } = counts;
     if (notRedundant > 0) {
       const text = `--remove-minio kept ${formatMany(notRedundant, "object")} whose copy is not fully redundant yet`;
       this.#output.warning(`${text}. Repeat it when \`qdfs doctor\` finds nothing`, { minioNotRedundant: notRedundant });
     }
     if (withoutCopy > 0) {
       const text = `--remove-minio kept ${formatMany(withoutCopy, "object")} whose copy is missing or damaged`;
-      const next =
-        keptObjects > withoutCopy + fetched
-          ? "but MinIO's buckets also have other objects that you may need"
-          : "and you can delete MinIO's buckets yourself";
-      const advice = `If \`qdfs doctor\` finds nothing, they were deleted in qdfs, ${next}`;
-      this.#output.warning(`${text}. ${advice}`, { minioWithoutCopy: withoutCopy });
+      const names = `${examplesWithoutCopy.map(oneLine).join(", ")}${withoutCopy > examplesWithoutCopy.length ? ", …" : ""}`;
+      const advice = "Unless you have deleted them in qdfs on purpose, MinIO's files are their only copies, so keep those";
+      this.#output.warning(`${text}: ${names}. ${advice}`, { minioWithoutCopy: withoutCopy });
     }
     if (fetched > 0) {
       const text = `--remove-minio kept MinIO's files of ${formatMany(fetched, "object")} that \`qdfs import --left-out\` has fetched`;

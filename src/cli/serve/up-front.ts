@@ -35,6 +35,8 @@ export interface FrontFlags extends GatewayFlags, LogFlags {
   /** The S3 endpoint that the web console offers for links and clients. Default: the address on which the gateway listens. */
   readonly publicEndpoint?: string | undefined;
   readonly consoleUrl?: UpS3Options["consoleUrl"];
+  /** The buckets of MINIO_DEFAULT_BUCKETS, written as for --bucket. */
+  readonly minioBuckets?: readonly string[];
   /** The webhooks from MinIO's variables. A --webhook of the same name takes precedence. */
   readonly minioWebhooks?: readonly WebhookOptions[];
   readonly minioProviders?: readonly ProviderConfig[];
@@ -79,7 +81,8 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
   const named = [...(flags.minioWebhooks ?? []), ...(settings.webhooks ?? [])];
   const webhooks = distinctWebhooks(named);
   const gateways = gatewayCountOf(flags.gateways, host !== undefined, flags.memory);
-  const buckets = flags.bucket.map((text) => parseBucket(text));
+  const ofMinio = (flags.minioBuckets ?? []).map((text) => ({ ...parseBucket(text), isFromMinio: true }));
+  const buckets = [...ofMinio, ...flags.bucket.map((text) => parseBucket(text))];
   const { env } = process;
   const hasFile = flags.provision !== undefined || Boolean(env.QDFS_PROVISION_TEXT?.trim());
   if (flags.noS3) {

@@ -12,6 +12,7 @@
  * A second signal kills the servers and ends the process in any state.
  */
 
+import { tokenIn } from "../../core/access/token.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, formatMany } from "../../core/base/units.ts";
 import { refuseMinioVolume } from "../../host/minio/migration-record.ts";
@@ -170,9 +171,29 @@ class UpLifeCycle {
     const { temporary, nodes, port } = this.#options.servers;
     if (!temporary && this.#options.isPortChosen) noteChosenPort(this.#output, this.#dataDir, port);
     if (!temporary) noteNodeCount(this.#output, this.#dataDir, nodes);
+    if (this.#options.hooks !== undefined) await this.#carryRecoveryKey(servers.processes[0]);
     await this.#options.hooks?.beforeServing(servers.cluster);
     if (this.#options.hooks?.servesNothing) return { name: "stopping" };
     return this.#interruption.signal.aborted ? { name: "stopping" } : { name: "opening", servers };
+  }
+
+  /** A preparation often runs in a container that is deleted with its output, so the first real start shows the key again. */
+  async #carryRecoveryKey(superNode: ReadyLine | undefined): Promise<void> {
+    if (superNode === undefined || tokenIn([this.#cluster.address]) === undefined) return;
+    const { hooks, secretsFile, servers } = this.#options;
+    const { keyOf } = await import("../../adapters/storage/data-dir.ts");
+    const keys = await import("../../adapters/storage/files/server-keys.ts");
+    const directory = { path: superNode.dataDir, key: keyOf(superNode.dataDir, servers.keyFiles) };
+    if (hooks?.servesNothing) {
+      if (superNode.recoveryKey !== undefined) keys.writeUnshownRecoveryKey(directory, superNode.recoveryKey);
+      return;
+    }
+    const recoveryKey = keys.readUnshownRecoveryKey(directory);
+    if (recoveryKey === undefined) return;
+    if (secretsFile === undefined) printFounded(this.#output, { ...superNode, recoveryKey });
+    else writeSecrets(secretsFile, { recoveryKey, admin: this.#cluster.address });
+    await this.#output.flush();
+    keys.removeUnshownRecoveryKey(directory);
   }
 
   async #open(servers: Servers): Promise<State> {

@@ -29,8 +29,12 @@ export function printWaiting(output: Output, address: string, secretsFile: strin
 
 /** Prints the secrets of a new secure cluster whose start ends before the ready line. */
 export function printFounded(output: Output, { clusterId, admin, join, recoveryKey }: ReadyLine): void {
-  const words = `The cluster ${clusterId} was created. Keep its recovery key, which is shown only once:\n  ${recoveryKey}`;
+  const words = `The cluster ${clusterId} was created. ${formatRecoveryKey(recoveryKey)}`;
   output.row({ event: "founded", role: "cluster", clusterId, admin, join, recoveryKey }, words);
+}
+
+function formatRecoveryKey(recoveryKey: string | undefined): string {
+  return `Keep its recovery key outside this machine, because later starts do not show it:\n  ${recoveryKey}`;
 }
 
 /** Prints how to reach the running cluster. Secrets are left out if they go to --secrets-file. */
@@ -43,7 +47,7 @@ export function printReady(
   const supernode = isShown ? address : addressesIn([address]).join(",");
   const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
   const supernodes = processes.filter(({ role }) => role === "supernode").length;
-  const { clusterId, isNew } = processes[0] ?? {};
+  const { clusterId, isNew, recoveryKey } = processes[0] ?? {};
   const words = [
     `${isNew ? "Created the new" : "Found the existing"} cluster ${clusterId} in ${dataDir}.`,
     `A cluster of ${formatMany(supernodes, "SuperNode")} and ${formatMany(processes.length - supernodes, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
@@ -52,6 +56,7 @@ export function printReady(
         `  ${(role === "supernode" && supernodes === 1 ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
     ),
     ...(supernode === address ? exportLines(address) : []),
+    ...(isShown && recoveryKey !== undefined ? [formatRecoveryKey(recoveryKey)] : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
     `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the root key)`}`,
     ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),

@@ -25,6 +25,7 @@ import { formatContents, Move, type MoveParts, spaceFor, totalsOf } from "../../
 import { Pace } from "../../host/minio/pace.ts";
 import { prepareContent } from "../../host/minio/preparation.ts";
 import { PreparedContent } from "../../host/minio/prepared-content.ts";
+import { closeBuckets, findStalePublicBuckets } from "../../host/minio/public-buckets.ts";
 import { requireMinioStopped } from "../../host/minio/running.ts";
 import type { Survey } from "../../host/minio/survey.ts";
 import type { EtagRules } from "../../host/minio/verify-version.ts";
@@ -119,13 +120,17 @@ export async function importDirectory(
     using prepared = await PreparedContent.openExisting(indexDirectoryOf(client, options.drives), { ...parts, client });
     const move = new Move({ ...parts, prepared });
     const target = { client, by: author() };
-    let survey = await move.checkPolicies(await move.survey(), client);
+    const existing = new Buckets(client, move.runtime);
+    let survey = await move.survey();
+    const stale = await findStalePublicBuckets(survey, existing, output);
+    survey = await move.checkPolicies(survey, client);
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
     await prepared?.reconcile("move");
     await move.requireRoom(survey, client, ROOM_HINT);
     survey = await move.verify(survey);
     move.requireNoObstacles();
+    await closeBuckets(stale, existing, target.by, output);
     const admin = administratorOf(client, addresses, move.runtime);
     const access = hasPolicies(survey)
       ? await withPolicyAuthor(admin, (policyAuthor) => move.copy(survey, { ...target, policyAuthor }))
@@ -152,7 +157,9 @@ export async function prepareDirectory(
     output.notice(`the final import needs the index in ${directory}. In a container, set XDG_CACHE_HOME to a volume`);
     const check = async ({ move, survey }: { move: Move; survey: Survey }): Promise<void> => {
       await move.checkUsers(await move.checkPolicies(survey, client), { client, by: author() });
-      await warnOfUsedBuckets(new Buckets(client, parts.runtime), survey, output);
+      const existing = new Buckets(client, parts.runtime);
+      await findStalePublicBuckets(survey, existing, output);
+      await warnOfUsedBuckets(existing, survey, output);
     };
     const result = await prepareContent({ ...parts, client, prepared, bytesPerSec, roomHint: ROOM_HINT, check });
     reportPreparation(output, result, options.leavesOut);

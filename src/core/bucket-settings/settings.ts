@@ -93,6 +93,8 @@ export interface BucketSettings {
   readonly createdAtMs: number;
   /** Anyone may read the objects, but not list them. */
   readonly publicRead: boolean;
+  /** Only MINIO_DEFAULT_BUCKETS has asked for `publicRead`. Releases before 0.10.0 keep this field, but ignore it. */
+  readonly isPublicByMinioVariable?: boolean;
   readonly publicGrants?: PublicGrants;
   readonly publicAccessBlock?: PublicAccessBlock;
   /** The rules of minio-acls.ts apply. Releases before 0.4.0 keep this field, and honor only the public access block. */
@@ -224,6 +226,7 @@ const Stored = v.looseObject({
     }),
   ),
   ownership: maybe(v.picklist(OWNERSHIPS)),
+  isPublicByMinioVariable: maybe(v.literal(true)),
   hasMinioAcls: maybe(v.literal(true)),
   hasDeny: maybe(v.literal(true)),
   website: maybe(

@@ -2,9 +2,9 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
-import { aclsInForce } from "../../core/bucket-settings/settings.ts";
+import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { withQuota } from "./bucket-sizes.ts";
-import type { Bucket, Buckets } from "./buckets.ts";
+import type { Buckets } from "./buckets.ts";
 import { withIgnoredAcls } from "./minio-acls.ts";
 import { statusOf } from "./versions.ts";
 
@@ -34,7 +34,7 @@ export interface BucketOptions {
   readonly dropsSlashes?: boolean | undefined;
 }
 
-export function optionsOf(bucket: Bucket): ShownOptions {
+export function optionsOf(bucket: BucketSettings): ShownOptions {
   const { publicRead, publicGrants, versioned, hasNoTrash, quotaBytes } = bucket;
   const acls = aclsInForce(bucket);
   // "read" must not hide that everybody may also list or write.

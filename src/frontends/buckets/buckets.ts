@@ -354,7 +354,9 @@ export class Buckets {
   async change(name: string, changed: Change, by: string, { skipsSame = false } = {}): Promise<BucketSettings> {
     const next = async (before: BucketSettings | undefined): Promise<BucketSettings> => {
       const settings = before ?? (await this.require(name));
-      const after = { ...settings, ...changed(settings), deletingSinceMs: undefined };
+      const change = changed(settings);
+      const chosen = "publicRead" in change && { isPublicByMinioVariable: undefined };
+      const after = { ...settings, ...chosen, ...change, deletingSinceMs: undefined };
       requireTrashIfNeeded(name, settings, after, this.#client.timeMs());
       return skipsSame && JSON.stringify(after) === JSON.stringify(before) ? settings : after;
     };
@@ -368,11 +370,11 @@ export class Buckets {
    * Turns public read on or off. Turning it off also revokes all anonymous access that the policy and ACLs grant.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it
    */
-  async setPublicRead(name: string, publicRead: boolean, by: string): Promise<void> {
+  async setPublicRead(name: string, publicRead: boolean, by: string, more: Partial<BucketSettings> = {}): Promise<void> {
     const changed: Change = (settings) => {
       if (!publicRead) return { publicRead, publicGrants: undefined };
       requireMayPublish(settings);
-      return { publicRead };
+      return { publicRead, ...more };
     };
     await this.change(name, changed, by);
   }

@@ -47,6 +47,7 @@ const SETTINGS = {
   hasDeny: { ...BOOKKEEPING, saved: true },
   hasImportedIds: { ...BOOKKEEPING, saved: true },
   hasMinioAcls: { ...BOOKKEEPING, saved: true },
+  isPublicByMinioVariable: { ...BOOKKEEPING, saved: false },
   importedFrom: { ...BOOKKEEPING, saved: false },
   deletingSinceMs: { ...BOOKKEEPING, saved: false },
   fetchedAtMs: { ...BOOKKEEPING, saved: false },

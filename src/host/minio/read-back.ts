@@ -52,7 +52,7 @@ export async function isCopyRedundant(client: Client, path: string): Promise<boo
   return true;
 }
 
-function nameOf(path: string): string {
+export function nameOf(path: string): string {
   return `/${path.slice(0, path.indexOf("/"))}/${keyAt(path)}`;
 }
 

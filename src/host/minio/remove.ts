@@ -15,7 +15,7 @@ import { type DriveCopy, type Item, modifiedMs, partFilesOf, readInventory } fro
 import { metadataFileIn } from "./metadata-file.ts";
 import { type DoneRecord, SYSTEM } from "./migration-record.ts";
 import type { Pace } from "./pace.ts";
-import { isCopyIntact, isCopyRedundant, isFetched, leftOutPaths } from "./read-back.ts";
+import { isCopyIntact, isCopyRedundant, isFetched, leftOutPaths, nameOf } from "./read-back.ts";
 import { requireMinioStopped } from "./running.ts";
 import { readObject, type StoredObject } from "./stored-object.ts";
 import { reasonOf } from "./unreadable.ts";
@@ -24,6 +24,10 @@ import { type FoundPath, keyAt, walk } from "./walk.ts";
 
 /** The server answers clients meanwhile, so only a few copies are read at a time. */
 const READERS = { count: 4, weight: 0 };
+
+const EXAMPLES_MAX = 5;
+/** While one of these alarms is raised, a version that the cluster lacks may be lost, and not deleted by a client. */
+const ALARMS_OF_LOSS: readonly string[] = ["restored", "damaged-database", "missing-log"];
 
 export interface RemoveParts {
   /** Each drive, with the time of MinIO's last run on it. */
@@ -42,6 +46,8 @@ export interface RemovalCounts {
   readonly keptObjects: number;
   /** Those of the kept objects whose copy is missing or damaged. */
   readonly withoutCopy: number;
+  /** The first of them, as BUCKET/KEY. */
+  readonly examplesWithoutCopy: readonly string[];
   /** Those of the kept objects whose copy lacks a replica, a shard, or the check of its parity. */
   readonly notRedundant: number;
   /** Those of the kept objects that were left out and fetched later. The inventory cannot say whether they have changed since. */
@@ -57,26 +63,29 @@ interface DriveObject extends StoredObject {
 
 /**
  * An interrupted removal can be repeated.
- * @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE, WRONG_STATE: MinIO is running; errors of the cluster
+ * @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE, WRONG_STATE: MinIO is running, or the store may have lost data; errors of the cluster
  */
 export async function removeCopied(parts: RemoveParts): Promise<RemovalCounts> {
   const { drives, inventory, remnants, record, client, pace } = parts;
   const roots = [...drives.keys()];
   assert(record.cluster === client.map.clusterId, "MinIO's files are compared only with the cluster that has their copy");
   for (const root of roots) requireMinioStopped(root);
+  await requireNoRecentLoss(client);
   for await (const item of existsSync(remnants) ? readInventory(remnants) : []) {
     await pace.next();
     removeIfUnchanged(parts, item);
   }
   const records: Item[] = [];
-  const counts = { deletedObjects: 0, withoutCopy: 0, notRedundant: 0 };
+  const counts = { deletedObjects: 0, withoutCopy: 0, examplesWithoutCopy: [] as string[], notRedundant: 0 };
   const visit = async (item: Item): Promise<void> => {
     await pace.next();
     if (item[0].startsWith(`${SYSTEM}/`)) return void records.push(item);
     const copies = findRemovable(roots, item);
     if (!copies?.length) return;
-    if (!(await isCopyIntact(client, item[0], copies, pace))) counts.withoutCopy += 1;
-    else if (!(await isCopyRedundant(client, item[0]))) counts.notRedundant += 1;
+    if (!(await isCopyIntact(client, item[0], copies, pace))) {
+      counts.withoutCopy += 1;
+      if (counts.withoutCopy <= EXAMPLES_MAX) counts.examplesWithoutCopy.push(nameOf(item[0]).slice(1));
+    } else if (!(await isCopyRedundant(client, item[0]))) counts.notRedundant += 1;
     else if (removeIfUnchanged(parts, item)) counts.deletedObjects += 1;
   };
   await inParallel(readInventory(inventory), READERS, () => 0, visit);
@@ -91,6 +100,13 @@ export async function removeCopied(parts: RemoveParts): Promise<RemovalCounts> {
   for (const { root, name } of buckets)
     if (record.buckets.includes(name) && readdirSync(join(root, name)).length === 0) remove(root, join(root, name), rmdirSync);
   return { ...counts, ...kept, areRecordsKept: false };
+}
+
+async function requireNoRecentLoss(client: Client): Promise<void> {
+  if (!(await client.status()).raised.some(({ alarm }) => ALARMS_OF_LOSS.includes(alarm.kind))) return;
+  const message =
+    "the store is damaged, salvaged or restored, so MinIO's files may be the only copies of some versions. Nothing was deleted";
+  throw new QdfsError("WRONG_STATE", message, { hint: "bring back what is lost, and follow `qdfs doctor`" });
 }
 
 async function countKept(

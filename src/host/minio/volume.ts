@@ -404,7 +404,7 @@ export class MinioVolume {
     const drives = new Map([...this.#done].map(([root, { minioRunMs }]) => [root, minioRunMs]));
     const home = this.roots.map(clusterDirOf).find((directory) => existsSync(join(directory, INVENTORY)));
     if (home === undefined) {
-      const hint = "check the copy with `qdfs doctor`, and delete MinIO's buckets yourself";
+      const hint = "compare the objects of both stores yourself before you delete MinIO's buckets";
       throw new QdfsError("LOCAL_FILE", `no drive has ${INVENTORY}, the list of the copied objects`, { hint });
     }
     return await removeCopied({ drives, inventory: join(home, INVENTORY), remnants: join(home, REMNANTS), record, client, pace });

@@ -3,6 +3,7 @@ import { backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
+import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import type { AccessWatch } from "./access-watch.ts";
@@ -16,6 +17,8 @@ export interface WantedBucket {
   readonly name: string;
   /** Undefined: a new bucket is private, and one that exists stays as it is. */
   readonly publicRead: boolean | undefined;
+  /** It comes from MINIO_DEFAULT_BUCKETS, which may be older than the access that the bucket has in MinIO. */
+  readonly isFromMinio?: boolean;
 }
 
 /** Decides whether the start goes on without a bucket that could not be provisioned. The caller must then try again later. */
@@ -33,13 +36,16 @@ export function provisionBuckets(
 ): Promise<boolean> {
   const access = new Map<string, boolean | undefined>();
   for (const { name, publicRead } of wanted) access.set(name, publicRead ?? access.get(name));
+  const chosen = new Set(wanted.flatMap(({ name, publicRead, isFromMinio }) => (publicRead && !isFromMinio ? name : [])));
   const declared = new Map([...access].map(([name, publicRead]) => [name, publicRead ? PUBLIC : "not public"]));
   return applyOnce(admin, "buckets", declared, (name, standing) =>
-    provisionBucket(admin, { name, publicRead: access.get(name) }, standing, watch).catch(async (error: unknown) => {
-      if (postpone !== undefined && access.get(name) === false) await requireClosed(admin, name, error);
-      if (postpone?.(name, error)) return POSTPONED;
-      throw asQdfsError(error, name);
-    }),
+    provisionBucket(admin, { name, publicRead: access.get(name), isFromMinio: !chosen.has(name) }, standing, watch).catch(
+      async (error: unknown) => {
+        if (postpone !== undefined && access.get(name) === false) await requireClosed(admin, name, error);
+        if (postpone?.(name, error)) return POSTPONED;
+        throw asQdfsError(error, name);
+      },
+    ),
   );
 }
 
@@ -57,14 +63,15 @@ async function requireClosed({ client, runtime }: Administrator, name: string, f
 
 async function provisionBucket(
   admin: Administrator & Starter,
-  { name, publicRead }: WantedBucket,
+  wanted: WantedBucket,
   standing: Standing,
   watch: AccessWatch,
 ): Promise<void> {
   const { client, runtime, by, log } = admin;
+  const { name, publicRead, isFromMinio } = wanted;
   const buckets = new Buckets(client, runtime);
   const publish = shellCommand`qdfs bucket set ${name} --public read ${ownStoreFlags(client.map)}`;
-  const created = await createIfMissing(admin, buckets, { name, publicRead }, standing);
+  const created = await createIfMissing(admin, buckets, wanted, standing);
   if (created?.whyPrivate !== undefined) {
     const what = `the bucket ${name} is declared public, but was created again as a private one`;
     return log.warning(`${what}, because ${created.whyPrivate}. To publish it, run: ${publish}`, {
@@ -79,27 +86,39 @@ async function provisionBucket(
   if (publicRead === undefined) return;
   const settings = await buckets.require(name);
   if (!publicRead && settings.publicGrants !== undefined) await watch.beginClosing(name);
+  if (publicRead && settings.publicRead && settings.isPublicByMinioVariable && !isFromMinio)
+    await buckets.setPublicRead(name, true, by);
   if (settings.publicRead === publicRead) return;
   if (publicRead && standing !== "edited")
     return warnNotApplied(log, `the bucket ${name} is declared public, but keeps its access`, standing, publish);
   await watch.begin();
-  await buckets.setPublicRead(name, publicRead, by);
+  await buckets.setPublicRead(name, publicRead, by, originOf(wanted));
   log.notice(`the bucket ${name} is now ${publicRead ? "public" : "private"}, as declared`);
+}
+
+function originOf({ isFromMinio }: WantedBucket): Partial<BucketSettings> {
+  return isFromMinio ? { isPublicByMinioVariable: true } : {};
 }
 
 /** Returns undefined if it exists. A new bucket needs a complete listing, which a cluster may lack just after its start. */
 async function createIfMissing(
   { client, runtime, by }: Administrator,
   buckets: Buckets,
-  { name, publicRead = false }: WantedBucket,
+  wanted: WantedBucket,
   standing: Standing,
 ): Promise<{ readonly whyPrivate: string | undefined } | undefined> {
+  const { name, publicRead = false } = wanted;
   const exhausted = () => new QdfsError("CLUSTER_WAITING", `the bucket ${name} cannot be created until all DataNodes respond`);
   const limit = deadline(runtime.clock, LISTING_WAIT_MS);
   try {
     return await retry({ limit, on: isUnavailable, between: backoff(runtime, 50, 1_000), exhausted }, async () => {
       const whyPrivate = publicRead && standing !== "edited" ? await findReasonToStayPrivate(client, name) : undefined;
-      await buckets.create(name, by, false, { publicRead: publicRead && whyPrivate === undefined });
+      await buckets.create(
+        name,
+        by,
+        false,
+        publicRead && whyPrivate === undefined ? { publicRead, ...originOf(wanted) } : { publicRead: false },
+      );
       return { whyPrivate };
     });
   } catch (error) {

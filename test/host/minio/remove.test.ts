@@ -157,7 +157,8 @@ test.each([
 
 test("an object stays if the cluster does not have it, or cannot answer", async () => {
   const lost = await moved({ isCopied: false });
-  expect([(await lost.remove()).withoutCopy, lost.has(lost.object)]).toEqual([1, true]);
+  expect(await lost.remove()).toMatchObject({ withoutCopy: 1, examplesWithoutCopy: [lost.object] });
+  expect(lost.has(lost.object)).toBe(true);
   const { object, has, remove } = await moved();
   readBackAs(failing("QUORUM_UNAVAILABLE"));
   expect([await codeFrom(remove()), has(object)]).toEqual(["QUORUM_UNAVAILABLE", true]);

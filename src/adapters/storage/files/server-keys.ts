@@ -27,6 +27,7 @@ const FORMAT = 1;
 const FILE = "keys.json";
 const FORMER_FILE = "old-keys.json";
 const ADMIN_FILE = "admin-token";
+const RECOVERY_FILE = "unshown-recovery-key";
 
 /** @throws QdfsError DATA_DIR_UNUSABLE: damaged, or of a newer format */
 export function readServerKeys(dir: SecretsDir): ServerKeys | undefined {
@@ -96,4 +97,17 @@ export function readAdminToken(dir: SecretsDir): string | undefined {
 
 export function writeAdminToken(dir: SecretsDir, token: string): void {
   write(dir, ADMIN_FILE, `${token}\n`);
+}
+
+/** The recovery key of a cluster that `--prepare` has founded. It stays only until the first start has shown it. */
+export function readUnshownRecoveryKey(dir: SecretsDir): string | undefined {
+  return read(dir, RECOVERY_FILE)?.trim();
+}
+
+export function writeUnshownRecoveryKey(dir: SecretsDir, recoveryKey: string): void {
+  write(dir, RECOVERY_FILE, `${recoveryKey}\n`);
+}
+
+export function removeUnshownRecoveryKey({ path }: SecretsDir): void {
+  rmSync(join(path, RECOVERY_FILE), { force: true });
 }

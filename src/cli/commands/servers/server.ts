@@ -19,6 +19,7 @@ import {
   prepareRateOption,
   withoutOwnerChange,
 } from "../../flags/prepare-flags.ts";
+import { retentionFlagsOfMove } from "../../flags/retention-flags.ts";
 import type { Output } from "../../output/output.ts";
 import { describeHttpsProblem, findCertificates, refuseDowngrade } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
@@ -183,7 +184,7 @@ export class MinioServerCommand extends UpCommand {
       domain: this.domain ?? minio.domain,
       publicMetrics: this.publicMetrics || minio.publicMetrics,
       corsOrigin: this.corsOrigin ?? [minio.corsOrigin],
-      bucket: [...minio.buckets, ...this.bucket],
+      minioBuckets: minio.buckets,
       publicEndpoint: minio.publicEndpoint,
       consoleUrl: minio.consoleUrl,
       minioWebhooks: withFormat(minio.webhooks, this.webhookFormat),
@@ -223,6 +224,7 @@ export class MinioServerCommand extends UpCommand {
     const flags = {
       ...front,
       ...encryption.flags,
+      ...(hooks?.volume.isDone === false && retentionFlagsOfMove(this, (text) => output.notice(text))),
       data: hooks?.volume.clusterDir ?? data,
       hooks,
       nodesDefault: DEFAULTS.server.nodes,

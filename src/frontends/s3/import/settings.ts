@@ -30,6 +30,7 @@ import { objectLockIn } from "../gateway/object-lock.ts";
 import { bucketTagsIn } from "../gateway/tags.ts";
 import { importedRules } from "./lifecycle.ts";
 import { pathOf, type Scope } from "./pairing.ts";
+import { describePublicTarget } from "./public-target.ts";
 
 /** What an import keeps besides the objects, their versioning, object lock and lifecycle rules. */
 export interface Keep {
@@ -250,7 +251,9 @@ export class SettingsImport {
 
   async #prepareBucket(bucket: string): Promise<void> {
     const { remote, dryRun, by, onWarning } = this.#parts;
-    if (dryRun || remote.honorsAcls || !isBucketName(bucket)) return;
+    if (!isBucketName(bucket)) return;
+    await this.#warnIfPublic(bucket);
+    if (dryRun || remote.honorsAcls) return;
     const isMinioBucket = remote.isMinio && this.#isWholeBucket();
     if (!isMinioBucket && !(await this.#isUnused(bucket))) return;
     try {
@@ -263,6 +266,16 @@ export class SettingsImport {
       onWarning?.(
         `this token may not make the bucket ignore public ACLs. If the source ignores them, have a writer run: ${command}`,
       );
+    }
+  }
+
+  async #warnIfPublic(bucket: string): Promise<void> {
+    try {
+      const warning = describePublicTarget(bucket, await this.#buckets.readSettings(bucket));
+      if (warning !== undefined) this.#parts.onWarning?.(`warning: ${warning}`);
+    } catch (error) {
+      // The token may be confined to a part of the bucket.
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
     }
   }
 
