@@ -382,12 +382,12 @@ export abstract class ClientCommand extends QdfsCommand {
       return await work(client);
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      const { SALVAGE_RUNBOOK, salvageAdvice } = await import("../../core/cluster/map/salvage.ts");
+      const { IF_DAMAGED, SALVAGE_RUNBOOK, salvageAdvice } = await import("../../core/cluster/map/salvage.ts");
       const salvage = error.message.includes(SALVAGE_RUNBOOK) ? undefined : salvageAdvice(client.map);
       const hints: Partial<Record<ErrorCode, string | undefined>> = {
         CLUSTER_UNREACHABLE: "`qdfs doctor` works without a SuperNode, and says how to start it", // some server has let us connect
         CLUSTER_WAITING: howToComplete(client.map) ?? salvage,
-        QUORUM_UNAVAILABLE: salvage,
+        QUORUM_UNAVAILABLE: salvage ?? (error.details.hasDamage ? IF_DAMAGED : undefined),
         NODE_UNREACHABLE: salvage,
         NODE_SILENT: salvage,
         WRONG_STATE: this.changesCluster ? salvage : undefined,

@@ -16,7 +16,7 @@ import { hasOnlyCopies, losesWrites, placeable, standingOf } from "../cluster/ma
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
 import { type Node, NodeState, Standing } from "../wire/messages.ts";
-import { helmUpgrade, isListed, wayOf } from "./launch.ts";
+import { directoryOf, helmUpgrade, isListed, wayOf } from "./launch.ts";
 import { otherPortOf } from "./other-port.ts";
 
 export const ONE_COPY_RISK = "the loss of any one disk then loses the store";
@@ -28,11 +28,6 @@ type Step = readonly [command: string, ...remarks: (string | false | undefined)[
 function line([command, ...remarks]: Step): string {
   const remark = remarks.filter(Boolean).join("; ");
   return remark === "" ? command : `${command}   # ${oneLine(remark)}`;
-}
-
-/** The directory as its owner names it. A store that was migrated from MinIO is in a subdirectory of that. */
-function directoryOf({ launch }: ObservedMap): string {
-  return launch?.storeData?.replace(/(?<=.)\/\.qdfs$/, "") || "DIR";
 }
 
 /** Adds `count` DataNodes. Without `quorum`, the second and third disk of `qdfs server` become copies. */
@@ -103,7 +98,23 @@ function machineCount(map: ObservedMap): number {
 export function addition(map: ObservedMap, remark?: string): string {
   const { n, w, r } = map.policy;
   const kept = n === 1 ? "majority,n=1" : `n=${n},w=${w},r=${r}`;
-  return line([...growth(map, 1, n < REPLICAS_DEFAULT ? kept : undefined), remark, n === 1 && ONE_COPY_RISK]);
+  const [command, ...how] = growth(map, 1, n < REPLICAS_DEFAULT ? kept : undefined);
+  return line([command, remark, ...how, n === 1 && ONE_COPY_RISK]);
+}
+
+/** The commands for an owner who wants more disks. Copies come first, because more disks without them only add risk. */
+export function waysToGrow(map: ObservedMap): readonly string[] {
+  if (map.policy.n >= REPLICAS_DEFAULT) return [addition(map)];
+  return [...moreCopies(map), addition(map, "do this instead only if you need room rather than copies")];
+}
+
+/** The commands that give up DataNodes of a store without a list. `fate` completes "only if it". */
+export function removalOfLost(map: ObservedMap, lost: readonly NodeNumber[], fate: string): readonly string[] {
+  const condition = `only if it ${fate}`;
+  const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
+  if (others.length >= map.policy.n) return lost.map((number) => deadRemoval(number, condition));
+  const added = addition(map, `only if ${lost.map(nodeName).join(" or ")} ${fate}, add a DataNode in its place`);
+  return [added, ...lost.map((number) => deadRemoval(number, `after that, and ${condition}`))];
 }
 
 /** The commands with which another disk gives room. */
@@ -236,8 +247,12 @@ export function dyingDiskHints(map: ObservedMap, number: NodeNumber, condition: 
 }
 
 /** The way out for a database that stays damaged or unreadable. A drain is none, because it cannot copy what it cannot read. */
-export function lastResortHints(map: ObservedMap, number: NodeNumber, damaged: readonly NodeNumber[]): readonly string[] {
-  const condition = "if the alarm stays";
+export function lastResortHints(
+  map: ObservedMap,
+  number: NodeNumber,
+  damaged: readonly NodeNumber[],
+  condition = "if the alarm stays",
+): readonly string[] {
   const directory = map.nodes.length === 1 ? directoryOf(map) : "DIR";
   const salvage = (flags: readonly string[], why: string): string =>
     line([

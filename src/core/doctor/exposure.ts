@@ -11,7 +11,7 @@ import { shardHoldersOf, spareShardsOf } from "../cluster/capacity/storage.ts";
 import { type ObservedMap, writableWith } from "../cluster/health/health.ts";
 import { configurationOf, replicasOf } from "../cluster/map/map.ts";
 import { reaches, readNeed } from "../register/quorum.ts";
-import type { ClusterMap, Configuration } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, StatusReply } from "../wire/messages.ts";
 
 /** Partitions, grouped by what happens to their files. */
 export interface Outcome {
@@ -108,6 +108,13 @@ function additions(map: ClusterMap, live: ReadonlySet<NodeNumber>): (dying: read
       fewShards: added("fewShards"),
     };
   };
+}
+
+export const LAST_SHARDS = "large files may be lost";
+
+/** Whether some stored chunk can lose no further shard. The map does not show that, nor which DataNodes hold those shards. */
+export function hasLastShards(status: Pick<StatusReply, "storage"> | undefined): boolean {
+  return (status?.storage?.spares[0] ?? 0) > 0;
 }
 
 /** The DataNodes that are not alive. */

@@ -4,16 +4,17 @@ import type { NodeNumber } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { thinStripes } from "../cluster/capacity/storage.ts";
-import { alarmAbout } from "../cluster/health/alarm.ts";
+import { type AlarmKind, alarmAbout } from "../cluster/health/alarm.ts";
 import { asReported, brokenLinks, lacksReplicas, lacksShards, type ObservedMap } from "../cluster/health/health.ts";
+import { reportsRefusedFiles } from "../cluster/health/refused-files.ts";
 import { deadOf } from "../cluster/map/standing.ts";
 import { isLeaderless, superNodeName } from "../cluster/map/supernodes.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
-import { type ClusterMap, NodeState, type StatusReply } from "../wire/messages.ts";
+import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
 import { isListed } from "./launch.ts";
-import type { FileObservations, Observations } from "./observations.ts";
+import { answering, type Observations } from "./observations.ts";
 
 export interface Headline {
   readonly severity: Severity;
@@ -21,6 +22,25 @@ export interface Headline {
   readonly short: string;
   readonly sentence: string;
 }
+
+/** While one of these alarms is raised, nobody knows whether all files can be read. */
+const DOUBTS: readonly { readonly kind: AlarmKind; readonly short: string; readonly words: string }[] = [
+  {
+    kind: "damaged-database",
+    short: "Database damaged",
+    words: "The database of a DataNode is damaged, so some files may be unreadable",
+  },
+  {
+    kind: "unreadable",
+    short: "Database unreadable",
+    words: "A DataNode cannot read its database, so some files may be unreadable",
+  },
+  {
+    kind: "missing-log",
+    short: "Log missing",
+    words: "A DataNode has started without the log of its database, so recent writes may be lost",
+  },
+];
 
 /** The headline for a view that has only the status of a SuperNode, and has not asked the DataNodes. */
 export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
@@ -32,17 +52,21 @@ export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
   return { severity: "warning", short: "No leader", sentence };
 }
 
-/**
- * `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. `lost`:
- * the lost versions of the files that alarms name.
- */
+/** The headline for a view that has asked the DataNodes, too. */
+export function observedHeadline(observations: Observations): Headline {
+  return headline(observations.map, answering(observations), observations.status, observations);
+}
+
+/** What only the DataNodes can tell. */
+type Examined = Partial<Pick<Observations, "files" | "lost" | "damagedRecords" | "fork">>;
+
+/** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it chooses one of many messages
 export function headline(
   map: ObservedMap,
   up: ReadonlySet<NodeNumber>,
   status: StatusReply | undefined,
-  files?: FileObservations,
-  lost: Observations["lost"] = [],
+  { files, lost = [], damagedRecords = [], fork }: Examined = {},
 ): Headline {
   if (map.partitions.length === 0) {
     const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"
@@ -82,31 +106,37 @@ export function headline(
     const sentence = `Some large files cannot be read: too few of their shards are within reach${why === "" ? "" : `; ${why}`}.`;
     return { severity: "critical", short: "Shards missing", sentence };
   }
-  const broken = files?.thin.filter(({ copies }) => copies === 0).length ?? 0;
-  if (broken > 0)
-    return {
-      severity: "critical",
-      short: "Chunks missing",
-      sentence: `${formatFiles(broken)} cannot be read: chunks are damaged, missing or unreadable.`,
-    };
-  const lostFiles = lost.filter(({ isCurrent }) => isCurrent).length;
-  if (lostFiles > 0)
-    return {
-      severity: "critical",
-      short: "Files damaged",
-      sentence: `${formatFiles(lostFiles)} cannot be read: no DataNode can read an intact copy.`,
-    };
-  const lostRecords = (files?.damaged?.length ?? 0) + (files?.missing?.length ?? 0);
+  const broken = new Set(files?.thin.flatMap(({ path, copies }) => (copies === 0 ? path : [])));
+  const lostFiles = new Set([...broken, ...lost.flatMap(({ path, isCurrent }) => (isCurrent ? path : []))]).size;
+  const lostRecords = (files?.damaged?.length ?? 0) + (files?.missing?.length ?? 0) + damagedRecords.length;
   if (lostRecords > 0) {
-    const sentence = "Some files cannot be read: their records are damaged or missing.";
+    const sentence = `Some files cannot be read: their records ${lostFiles > 0 ? "or contents " : ""}are damaged or missing.`;
     return { severity: "critical", short: "Records damaged", sentence };
   }
-  if (status?.raised.some(({ alarm }) => alarm.kind === "damaged-database")) {
-    const sentence = `The database of a DataNode is damaged, so some files may be unreadable${why === "" ? "" : `; ${why}`}.`;
-    return { severity: "warning", short: "Database damaged", sentence };
+  const doubt = DOUBTS.find(({ kind }) => status?.raised.some(({ alarm }) => alarm.kind === kind));
+  if (lostFiles > 0) {
+    const [short, cause] =
+      broken.size === lostFiles
+        ? ["Chunks missing", "chunks are damaged, missing or unreadable"]
+        : ["Files damaged", "no DataNode can read an intact copy"];
+    return {
+      severity: "critical",
+      short,
+      sentence: `${doubt ? "At least " : ""}${formatFiles(lostFiles)} cannot be read: ${cause}.`,
+    };
+  }
+  if (fork !== undefined) {
+    const sentence = "Files may be outdated or missing: the servers have continued from different states of the cluster.";
+    return { severity: "critical", short: "History forked", sentence };
+  }
+  if (doubt !== undefined)
+    return { severity: "critical", short: doubt.short, sentence: `${doubt.words}${why === "" ? "" : `; ${why}`}.` };
+  if (lost.length > 0) {
+    const sentence = `${formatMany(lost.length, "old version")} cannot be read: no DataNode can read an intact copy${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "warning", short: "Versions damaged", sentence };
   }
   // Without comparing all files, nobody knows whether a good copy is left.
-  if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
+  if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt" || alarm.kind === "read-error")) {
     const sentence = `Some copies are damaged, missing or unreadable, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
     return { severity: "warning", short: "Copies damaged", sentence };
   }
@@ -114,6 +144,11 @@ export function headline(
   if (status === undefined && isListed(map)) {
     const sentence = `No SuperNode answers${why === "" ? "" : `, and ${why}`}. Files cannot be listed, and S3 cannot start.`;
     return { severity: "warning", short: "No SuperNode", sentence };
+  }
+  const refusing = refusingLargeFiles(status).filter((number) => live.has(number));
+  if (outcomeOf(map, new Set([...live].filter((number) => !refusing.includes(number)))).unwritable.length > 0) {
+    const sentence = `All files can be read, but large ones cannot be written: ${nodeList(refusing)} cannot create files.`;
+    return { severity: "critical", short: "Disk full", sentence };
   }
   const well = "All files can be read and written";
   if (away.length > 0)
@@ -135,6 +170,13 @@ export function headline(
   if (status.storage && thinStripes(status.storage) > 0)
     return { severity: "warning", short: "Shards lost", sentence: `${well}, but some shards are not rebuilt yet.` };
   return { severity: "note", short: "All well", sentence: `${well}.` };
+}
+
+/** The DataNodes whose disks have free bytes, but take no new files. */
+function refusingLargeFiles(status: StatusReply | undefined): readonly NodeNumber[] {
+  const refuses = ({ node, lacksInodes }: NodeStatus): boolean =>
+    Boolean(lacksInodes || status?.raised.some((one) => one.node === node.number && reportsRefusedFiles(one.alarm)));
+  return (status?.nodes ?? []).filter(refuses).map(({ node }) => node.number);
 }
 
 /** `41,870 of 148,212 files`. Without a SuperNode the number of files is unknown. */

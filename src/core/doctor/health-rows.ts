@@ -5,7 +5,7 @@ import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { isMajority } from "../cluster/map/supernodes.ts";
 import { NodeState } from "../wire/messages.ts";
-import { exposures, hostExposures, type Outcome } from "./exposure.ts";
+import { exposures, hasLastShards, hostExposures, LAST_SHARDS, type Outcome } from "./exposure.ts";
 import {
   answering,
   filesIn,
@@ -128,7 +128,7 @@ function formatOutcome(observations: Observations, { unreadable, unwritable, may
   const words = parts.flatMap(([partitions, what]) =>
     partitions.length > 0 ? [`${formatCount(partitions.length)} ${what}`] : [],
   );
-  return words.join(", ") || "fewer copies, nothing else";
+  return words.join(", ") || (hasLastShards(observations.status) ? LAST_SHARDS : "fewer copies, nothing else");
 }
 
 function formatServerState({ answer }: ServerObservation, state: NodeState | undefined): string {

@@ -37,6 +37,11 @@ export function isListed({ launch }: ObservedMap): boolean {
   return launch?.listed ?? false;
 }
 
+/** The directory as its owner names it. A store that was migrated from MinIO is in a subdirectory of that. */
+export function directoryOf({ launch }: ObservedMap): string {
+  return launch?.storeData?.replace(/(?<=.)\/\.qdfs$/, "") || "DIR";
+}
+
 /** How a store is run. `directory` is `qdfs server DIR`, which counts as `up` if it has several DataNodes. */
 export type Way = "directory" | "list" | "up" | "separate" | "chart";
 
@@ -76,6 +81,10 @@ export function managedStart(map: ObservedMap, role: keyof typeof ROLE_UNITS, ad
   if (listed) return shellCommand`qdfs server LIST   # the usual command of ${host}, if it does not run; else read its log`;
   // In a larger cluster, this server may be one of those that were added by hand.
   if (supervisedNodes === 0 || map.nodes.length > supervisedNodes) return undefined;
+  const remark = "if the server stays down, read the log of this command, and restart it with your other flags";
+  const [isUp, directory] = [map.launch?.storeCommand === "up", directoryOf(map)];
+  if (isUp || map.launch?.storeCommand === "server")
+    return `${shellCommand`qdfs ${isUp ? ["up", "--data"] : "server"} ${directory}`}   # ${remark}`;
   return "qdfs server DIR   # if the server stays down, read the log of your `qdfs server` or `qdfs up`, and restart that command";
 }
 

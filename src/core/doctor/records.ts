@@ -5,12 +5,23 @@ import { fileOf, isInternalName } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany } from "../base/units.ts";
 import { newestBackup, targetWords } from "../cluster/health/backup-status.ts";
+import { hasOnlyCopies } from "../cluster/map/standing.ts";
+import { lastResortHints } from "./disk-advice.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
 const SCRUB = "qdfs scrub --until-done   # first, to find all damage; then follow docs/operations/damaged-database.md";
 
-export function recordFindings({ files, damagedRecords = [], backups = [] }: Observations): readonly DoctorFinding[] {
+/** The salvage of a damaged database that has the only copies of lost records. Empty if there is no such database. */
+export function salvageHints({ map, status, files }: Observations): readonly string[] {
+  if (!files?.missing?.length) return [];
+  const damaged = status?.raised.flatMap(({ node, alarm }) => (alarm.kind === "damaged-database" ? node : [])) ?? [];
+  const remark = "rescues the intact records, and names what is lost";
+  return damaged.flatMap((node) => (hasOnlyCopies(map, node) ? lastResortHints(map, node, damaged, remark) : []));
+}
+
+export function recordFindings(observations: Observations): readonly DoctorFinding[] {
+  const { files, damagedRecords = [], backups = [] } = observations;
   const backup = newestBackup(backups) ?? backups[0];
   const restore = backup && shellCommand`qdfs restore-backup --from ${targetWords(backup)} --backup-key FILE --replace-damaged`;
   const damaged = [...new Set([...(files?.damaged ?? []), ...damagedRecords])].sort();
@@ -33,8 +44,13 @@ export function recordFindings({ files, damagedRecords = [], backups = [] }: Obs
   }
   if (missing.length > 0) {
     const what = `no DataNode can find the record of ${formatMany(missing.length, "listed file")}, so a database may be damaged`;
+    const salvage = salvageHints(observations);
     found.push(
-      finding("missing-records", "critical", what, { count: missing.length, examples: missing.map(nameOf), fix: [SCRUB] }),
+      finding("missing-records", "critical", what, {
+        count: missing.length,
+        examples: missing.map(nameOf),
+        fix: salvage.length > 0 ? salvage : [SCRUB],
+      }),
     );
   }
   return found;

@@ -8,22 +8,14 @@ import { alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
 import type { DiskProblem } from "../cluster/health/disk-problem.ts";
 import { nodesAwaitingUpgrade } from "../cluster/levels/format-level.ts";
 import { nodeOf } from "../cluster/map/map.ts";
-import { deadOf, placeable, standingOf } from "../cluster/map/standing.ts";
+import { deadOf, standingOf } from "../cluster/map/standing.ts";
 import { hasSeveral } from "../cluster/map/supernodes.ts";
 import { partitionsOf } from "../cluster/membership/leave.ts";
 import { lastAddressOf } from "../cluster/membership/replacement.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { clockFindings } from "./clocks.ts";
-import {
-  addition,
-  deadRemoval,
-  drainCancellation,
-  dyingDiskHints,
-  removal,
-  removedPodHints,
-  replacement,
-} from "./disk-advice.ts";
+import { drainCancellation, dyingDiskHints, removal, removalOfLost, removedPodHints, replacement } from "./disk-advice.ts";
 import { diskFindings, diskStep } from "./disks.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
@@ -236,14 +228,20 @@ function canReplaceRefused(observations: Observations, number: NodeNumber): bool
   const { map } = observations;
   const dead = deadOf(map);
   const away = awayIn(map, answering(observations)).filter((other) => !dead.has(other));
-  if (!isListed(map) || !away.includes(number) || !away.every((other) => isRefused(observations, other))) return false;
+  if (!away.includes(number) || !away.every((other) => isRefused(observations, other))) return false;
   return survivorsHaveEverything(observations) && canChangeMap(observations);
 }
 
 /** A replacement is preferred, because a restore stops the store, and can bring back what was deleted or revoked. */
 function refusedHints(observations: Observations, number: NodeNumber): readonly string[] {
   if (!canReplaceRefused(observations, number)) return restoreHints(observations);
+  const { map } = observations;
   const name = nodeName(number);
+  if (!isListed(map))
+    return [
+      `# if you still have the newer directory of ${name}, start it on that. Otherwise the other DataNodes have everything, but keep the copy until ${name} is removed`,
+      ...removalOfLost(map, [number], "has no newer directory"),
+    ];
   const remark =
     "if there is no newer disk: first mount an empty one, or move the copy out of the directory. The other disks have everything, but keep the copy until this has finished";
   return [
@@ -297,10 +295,5 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   const live = answering(observations);
   if (live.size > 0 && outcomeOf(map, live).lost.length > 0) return [SALVAGE];
   if (map.nodes.length === 1) return [];
-  const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
-  return [
-    ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
-    ...lost.map((number) => deadRemoval(number, "only if it never comes back")),
-    ...withoutSpareHints(observations),
-  ];
+  return [...removalOfLost(map, lost, "never comes back"), ...withoutSpareHints(observations)];
 }

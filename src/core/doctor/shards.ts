@@ -12,9 +12,9 @@ import {
   thinStripes,
   waitingPlaces,
 } from "../cluster/capacity/storage.ts";
-import { fittingCode } from "../cluster/capacity/storage-plan.ts";
+import { fittingCode, riskOf } from "../cluster/capacity/storage-plan.ts";
 import { lacksShards } from "../cluster/health/health.ts";
-import { isGone, standingOf } from "../cluster/map/standing.ts";
+import { deadOf, isGone, placeable, standingOf } from "../cluster/map/standing.ts";
 import { MIB } from "../limits.ts";
 import { Standing } from "../wire/messages.ts";
 import { addition, drainCancellation } from "./disk-advice.ts";
@@ -27,7 +27,7 @@ import { giveUpHints, startHints } from "./servers.ts";
 const WORTH_CODING_BYTES = 10 * 1024 * MIB;
 
 export function shardFindings(observations: Observations): readonly DoctorFinding[] {
-  return [unreadable, thin, emptyPlaces, keptShards, changing, codeFits].flatMap((look) => look(observations));
+  return [unreadable, thin, fewerCopies, emptyPlaces, keptShards, changing, codeFits].flatMap((look) => look(observations));
 }
 
 function hintsToStart(observations: Observations): readonly string[] {
@@ -59,6 +59,20 @@ function thin(observations: Observations): readonly DoctorFinding[] {
   const what = `shards of ${formatMany(count, "chunk")} are lost or out of reach${last > 0 ? ", and one more failure can lose files" : ""}`;
   const fix = [...hintsToStart(observations), "qdfs storage   # shows the rebuilding, and what it waits for"];
   return [finding("thin-stripes", last > 0 ? "critical" : "warning", what, { count, examples, fix })];
+}
+
+/**
+ * A code protects only the content of large files. `qdfs recover` lowers N to the number of survivors, and the cluster returns to
+ * at most three copies by itself. A recovery of such a cluster gives up several DataNodes. Otherwise the owner has chosen this.
+ */
+function fewerCopies({ map }: Observations): readonly DoctorFinding[] {
+  const { storage, policy, gone = [] } = map;
+  if (!storage || storage.m < policy.n) return [];
+  const isChosen = gone.length + deadOf(map).size < 2;
+  const raise = shellCommand`qdfs quorum set majority,n=${storage.m + 1}`;
+  const fix = [placeable(map).length > storage.m ? raise : `${raise}   # after you have added disks`];
+  const what = `there are too few copies for the erasure code: ${riskOf(map)}`;
+  return [finding("few-copies-for-code", isChosen ? "note" : "warning", what, { fix })];
 }
 
 function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {

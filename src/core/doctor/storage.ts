@@ -9,6 +9,7 @@ import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { ALARM_KINDS, type AlarmKind, alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
 import { REFUSED_FILES, REFUSED_FILES_ADVICE, reportsRefusedFiles } from "../cluster/health/refused-files.ts";
+import { hasOnlyCopies } from "../cluster/map/standing.ts";
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
@@ -18,6 +19,7 @@ import { formatOverCapacity } from "./capacity.ts";
 import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
 import { type DoctorFinding, finding, type Severity } from "./finding.ts";
 import type { Observations } from "./observations.ts";
+import { salvageHints } from "./records.ts";
 
 /** A DataNode that uses more than this share of its capacity is reported. */
 const DOCTOR_FILLING_SHARE = 0.9;
@@ -163,7 +165,8 @@ function isAboutDatabase(kind: string): boolean {
 }
 
 /** An alarm of a kind that this version does not know is shown in its own words. */
-function alarmFinding({ map, status }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
+function alarmFinding(observations: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
+  const { map, status } = observations;
   const { kind, count } = alarm;
   if (TOLD_ELSEWHERE.some((one) => one === kind)) return [];
   const told: Readonly<Record<string, Told>> = FIXES;
@@ -172,5 +175,7 @@ function alarmFinding({ map, status }: Observations, { node, alarm }: NodeAlarm)
   const what = `alarm for ${nodeName(node)}: ${known}`;
   const damaged = status?.raised.flatMap((one) => (isAboutDatabase(one.alarm.kind) ? one.node : [])) ?? [];
   const lastResort = isAboutDatabase(kind) ? lastResortHints(map, node, damaged) : [];
-  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: [...fix(nodeName(node)), ...lastResort] })];
+  const salvage = kind === "damaged-database" && hasOnlyCopies(map, node) ? salvageHints(observations) : [];
+  const steps = salvage.length > 0 ? salvage : [...fix(nodeName(node)), ...lastResort];
+  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: steps })];
 }

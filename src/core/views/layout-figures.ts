@@ -13,6 +13,7 @@ import { hostOf } from "../cluster/map/hosts.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { superNodesOf, votersOf } from "../cluster/map/supernodes.ts";
 import { accountsOf, machineOf } from "../cluster/membership/machines.ts";
+import { failuresTolerated } from "../register/redundancy.ts";
 import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/messages.ts";
 
 export interface Layout {
@@ -49,7 +50,8 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   const disks = [...groupBy(staying, diskOf).values()];
   const byMap = dataTolerance(map, reports);
   const spareShards = fewestSpareShards(status);
-  const withoutOutage = Math.min(byMap.withoutOutage, spareShards);
+  // A disk has at least one DataNode, so no more disks may fail than `qdfs status` allows DataNodes to.
+  const withoutOutage = Math.min(byMap.withoutOutage, spareShards, failuresTolerated(map, status.storage));
   const ofSuperNodes = superNodeTolerance(map, status, disks);
   const usableBytes = usableBytesOf(map, disks);
   // The placement does not know file systems, so a code could put too many shards on a shared one.

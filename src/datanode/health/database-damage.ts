@@ -2,9 +2,8 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
-import { shellCommand } from "../../core/base/shell.ts";
 import { hasOnlyCopies } from "../../core/cluster/map/standing.ts";
-import { DAMAGED_PARTS, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
+import { DAMAGED_PARTS, type Damage, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { Alarms } from "./alarms.ts";
 
@@ -24,13 +23,16 @@ export function updateDamageAlarm(store: NodeStore, alarms: Alarms, map: Cluster
   for (const part of DAMAGED_PARTS) {
     const damage = known.find((one) => one.part === part);
     if (damage === undefined) alarms.clear("damaged-database", part);
-    else alarms.raise("damaged-database", part, `the database is damaged: ${damage.why}. ${wayOut(part, map, self)}`);
+    else alarms.raise("damaged-database", part, `the database is damaged: ${damage.why}. ${wayOut(part, known, map, self)}`);
   }
 }
 
-function wayOut(part: DamagedPart, map: ClusterMap, self: NodeNumber): string {
+/** A record that cannot be read at all has an unknown vote, so neither a restore nor `--give-up` can replace it. */
+function wayOut(part: DamagedPart, known: readonly Damage[], map: ClusterMap, self: NodeNumber): string {
   if (!hasOnlyCopies(map, self))
-    return `If this alarm stays after \`qdfs scrub\`, rebuild the disk from the other replicas with \`${shellCommand`qdfs replace ${nodeName(self)}`}\``;
-  const first = part === "records" ? "Restore single files with `qdfs restore-backup --replace-damaged`" : "Run `qdfs scrub`";
-  return `${first}. If this alarm stays, stop the server and run \`qdfs salvage DIR\``;
+    return `Other DataNodes have its data. If this alarm stays after \`qdfs scrub\`, \`qdfs doctor\` says how to replace ${nodeName(self)}`;
+  const salvage = "stop the server, and run `qdfs salvage DIR`";
+  if (known.some(({ hidesFiles }) => hidesFiles)) return `To repair the database, ${salvage}`;
+  if (part === "records") return "`qdfs doctor` names the files, and the command that restores them";
+  return `If this alarm stays after \`qdfs scrub\`, ${salvage}`;
 }

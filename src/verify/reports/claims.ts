@@ -1,8 +1,7 @@
 /** Asks every kind of report about the cluster, and reads its answer as a script or an operator would. */
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import { diagnose, isHealthy } from "../../core/doctor/diagnose.ts";
-import { headline, statusHeadline } from "../../core/doctor/headline.ts";
-import { answering } from "../../core/doctor/observations.ts";
+import { observedHeadline, statusHeadline } from "../../core/doctor/headline.ts";
 import { statusOf } from "../../frontends/console/cluster/status.ts";
 import { Health } from "../../frontends/s3/health.ts";
 import type { ReportPorts } from "./ports.ts";
@@ -44,7 +43,7 @@ async function ofStatus({ client }: ReportPorts): Promise<readonly ReportedLevel
 /** No files are compared, because the console does not compare any either. */
 async function ofDoctor({ client }: ReportPorts): Promise<readonly ReportedLevel[]> {
   const observations = await client.examine(0, 1);
-  const { sentence } = headline(observations.map, answering(observations), observations.status);
+  const { sentence } = observedHeadline(observations);
   return [
     { source: "the first line of doctor", level: levelOf(sentence) },
     ...(isHealthy(diagnose(observations)) ? [{ source: "the exit code of doctor", level: "healthy" } as const] : []),

@@ -212,9 +212,12 @@ describe("the diagnosis", () => {
     expect(kinds(world)).not.toContain("warning node-down");
   });
 
-  test("a node whose disk was refused gets the same advice as after a fork", () => {
+  test("a node whose disk was refused gets the same advice as after a fork, unless the others are known to have everything", () => {
     const alarm = { kind: "refused", count: 1, words: ["dn-2 is refused: …"] };
-    const { fix, examples } = found({ dead: [2], status: { raised: [{ node: 2, alarm }] } }, "disk-refused");
+    const status = { raised: [{ node: 2, alarm }] };
+    const { fix, examples } = found({ nodes: 5, n: 5, w: 3, r: 3, dead: [2, 5], status }, "disk-refused");
+    const alone = found({ dead: [2], status }, "disk-refused");
+    expect(alone.fix.join()).toMatch(/^# if you still have the newer directory .*,qdfs remove --dead dn-2 [^,]*$/);
     expect(fix.join()).toMatch(/^# stop all servers, and copy .*,qdfs supernode .*--restored /);
     expect(examples[0]).toBe("dn-2 is refused: …");
   });

@@ -2,14 +2,15 @@
 import { describe, expect, test } from "bun:test";
 import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
-import { headline, statusHeadline } from "../../../src/core/doctor/headline.ts";
+import { headline, observedHeadline, statusHeadline } from "../../../src/core/doctor/headline.ts";
 import { answering } from "../../../src/core/doctor/observations.ts";
 import { Standing } from "../../../src/core/wire/messages.ts";
+import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { observationsOf, type World } from "./fakes.ts";
 
 function said(world: World): readonly [string, string] {
   const observations = observationsOf(world);
-  const { severity, sentence } = headline(observations.map, answering(observations), observations.status, observations.files);
+  const { severity, sentence } = headline(observations.map, answering(observations), observations.status, observations);
   return [severity, sentence];
 }
 
@@ -103,5 +104,32 @@ describe("findings for people", () => {
 
   test("are as severe as the worst consequence", () => {
     expect(byCause(diagnose(observationsOf({ nodes: 3, dead: [1, 3] })))[0]).toMatchObject({ severity: "critical", count: 2 });
+  });
+});
+
+describe("the first line agrees with the findings below it", () => {
+  const raisedBy = (kind: string) => ({ status: { raised: [{ node: 1, alarm: { kind, count: 1, words: ["…"] } }] } });
+  const inodes = Object.fromEntries([1, 2, 3, 4].map((node) => [node, { lacksInodes: true }]));
+  test.each([
+    ["an unreadable database", observationsOf(raisedBy("unreadable"))],
+    ["a missing log", observationsOf(raisedBy("missing-log"))],
+    ["read errors in files that were not compared", { ...observationsOf(raisedBy("read-error")), files: undefined }],
+    ["a damaged record that only an alarm names", { ...observationsOf(), damagedRecords: ["/a"] }],
+    ["a lost old version", { ...observationsOf(), lost: [{ path: "/a", version: 1, isCurrent: false }] }],
+    ["disks without inodes", observationsOf({ statuses: inodes })],
+  ])("with %s", (_, observations) => {
+    const { sentence } = observedHeadline(observations);
+    expect(sentence).not.toContain("All files can be read and written");
+    expect(statusOf(observations).headline.sentence).toBe(sentence);
+  });
+
+  test("one disk of four without inodes stops no write", () => {
+    expect(said({ statuses: { 1: { lacksInodes: true } } })[1]).toBe("All files can be read and written.");
+  });
+
+  test("it counts the files of all findings", () => {
+    const files = { checked: 2, isAll: true, thin: [{ path: "/a", copies: 0, n: 3, lacking: [] }], sameNames: [] };
+    const lost = ["/a", "/b"].map((path) => ({ path, version: 1, isCurrent: true }));
+    expect(observedHeadline({ ...observationsOf({ files }), lost }).sentence).toStartWith("2 files cannot be read");
   });
 });

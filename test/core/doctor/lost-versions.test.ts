@@ -3,8 +3,7 @@
 import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
-import { headline } from "../../../src/core/doctor/headline.ts";
-import { answering } from "../../../src/core/doctor/observations.ts";
+import { observedHeadline } from "../../../src/core/doctor/headline.ts";
 import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
 import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
 import { someBytes } from "../../client/fakes.ts";
@@ -47,8 +46,10 @@ test.each([
   const found = (await problems()).find(({ kind }) => kind === (after === "left alone" ? "lost-chunks" : "lost-versions"));
   expect(found?.fix).toEqual([expect.stringMatching(/^qdfs scrub /), expect.stringMatching(/^qdfs rm --discard 1 \/f /)]);
   const seen = await cluster.until(client.examine(10));
-  const { sentence } = headline(seen.map, answering(seen), seen.status, seen.files, seen.lost);
-  expect(sentence.startsWith("1 file cannot be read")).toBe(after === "left alone");
+  const { sentence } = observedHeadline(seen);
+  // The DataNodes count the chunks that lack shards, but do not know to which versions they belong.
+  const ofOldVersion = kind === "coded" ? "Some large files" : "1 old version";
+  expect(sentence).toStartWith(`${after === "left alone" ? "1 file" : ofOldVersion} cannot be read`);
   const status = statusWithoutNames(await cluster.until(client.status()), { role: "reader", prefixes: ["/other"] });
   expect(JSON.stringify(status)).not.toContain("/f");
 

@@ -5,6 +5,7 @@ import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { dyingDiskHints } from "../../../src/core/doctor/disk-advice.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
 import { Standing } from "../../../src/core/wire/messages.ts";
+import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { mapOf, observationsOf, observedMembers } from "./fakes.ts";
 
 const launch = { listed: true };
@@ -96,4 +97,38 @@ test("machines whose names do not resolve are not given up while the leader hear
   expect(advice).toContain("getent hosts h1");
   expect(advice).not.toMatch(/--accept-loss|--dead|qdfs replace/);
   expect(headline(observed.map, new Set([3]), observed.status).sentence).toContain("other clients may be unaffected");
+});
+
+test("if the only database has lost records, the salvage is the only advice about it", () => {
+  const raised = [{ node: 1, alarm: { kind: "damaged-database", count: 1, words: ["record 7 is unreadable"] } }];
+  const files = { checked: 1, isAll: true, thin: [], sameNames: [], missing: ["/a"] };
+  const verbs = (world) =>
+    diagnose(observationsOf({ ...world, files, status: { raised } }))
+      .filter(({ kind }) => ["missing-records", "damaged-database"].includes(kind))
+      .flatMap(({ fix }) => fix.map((line) => line.split(" ")[1]));
+  expect(verbs({ nodes: 1, n: 1, w: 1, r: 1 })).toEqual(["salvage", "salvage"]);
+  expect(verbs({ nodes: 4 })).not.toContain("salvage");
+});
+
+test("the console offers a single server copies first, as the doctor does, and room only with its risk", () => {
+  const observed = observationsOf({ nodes: 1, n: 1, w: 1, r: 1 });
+  const launch = { storeCommand: "server", storeData: "/data", storeNodes: 1, supervisedNodes: 1 };
+  const single = { ...observed, map: { ...observed.map, launch } };
+  const { addition, laterAdditions } = statusOf(single);
+  expect(addition.command).not.toContain("n=1");
+  expect(diagnose(single).find(({ kind }) => kind === "exposed").fix[0]).toStartWith(`${addition.command}   #`);
+  expect(laterAdditions).toEqual([
+    { command: expect.stringContaining("n=1"), remark: expect.stringMatching(/^Do this instead .*loses the store/) },
+  ]);
+});
+
+test("a DataNode of `qdfs up` is first started again, and each further step begins with its condition", () => {
+  const observed = observationsOf({ nodes: 3, dead: [3] });
+  const launch = { storeCommand: "up", storeData: "/trial", storeNodes: 3, supervisedNodes: 3 };
+  const { fix } = diagnose({ ...observed, map: { ...observed.map, launch } }).find(({ kind }) => kind === "node-down");
+  expect(fix).toEqual([
+    expect.stringMatching(/^qdfs up --data \/trial {3}# if the server stays down/),
+    expect.stringMatching(/^qdfs up --data \/trial --nodes 4 {3}# only if dn-3 never comes back/),
+    "qdfs remove --dead dn-3   # after that, and only if it never comes back",
+  ]);
 });

@@ -6,6 +6,7 @@ import { upIn } from "../../../src/core/cluster/map/up-nodes.ts";
 import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
+import { healthRows } from "../../../src/core/doctor/health-rows.ts";
 import { storeLevelFindings } from "../../../src/core/doctor/store-level.ts";
 import { failuresTolerated } from "../../../src/core/register/redundancy.ts";
 import { Standing, type StorageStatus } from "../../../src/core/wire/messages.ts";
@@ -141,4 +142,19 @@ test("the console offers direct shards for the code in force, unless they are on
     { details: [expect.stringContaining("disk snapshot")], fixes: [{}, { command: "qdfs storage set 4+2 --direct-shards" }] },
   ]);
   expect([advice(false), advice(true, true), advice(true, false, { dead: [5] })]).toEqual([[], [], []]);
+});
+
+test("too few copies for the code are a warning after a recovery, and a note if the owner has chosen them", () => {
+  const chosen = coded({}, { k: 3, m: 3, spares: [0, 0, 0, 100] });
+  const gone = [7, 8, 9].map((number) => ({ number, diskId: `disk-${number}` }));
+  const recovered = { ...chosen, map: { ...chosen.map, gone } };
+  expect(found(recovered, "few-copies-for-code")).toMatchObject({ severity: "warning", fix: ["qdfs quorum set majority,n=4"] });
+  expect(found(chosen, "few-copies-for-code").severity).toBe("note");
+  expect(found({ ...recovered, map: { ...coded({}).map, gone } }, "few-copies-for-code")).toBeUndefined();
+});
+
+test("no view calls a failure harmless while a chunk has no shard to spare", () => {
+  const impacts = (observations) => [healthRows(observations).at(-1).ifItDied.words, statusOf(observations).nodes[0].ifItDied];
+  expect(impacts(coded({}, { spares: [2, 5, 93] }))).toEqual(["large files may be lost", "large files may be lost"]);
+  expect(impacts(coded({})).join()).not.toContain("lost");
 });

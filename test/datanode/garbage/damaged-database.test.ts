@@ -209,8 +209,8 @@ test("a drain does not leave behind the chunks that a damaged index hides", asyn
 });
 
 test.each([
-  [{}, /restore-backup.*qdfs salvage DIR/],
-  [THREE, /qdfs replace dn-1/],
+  [{}, /`qdfs doctor` names the files, and the command that restores them$/],
+  [THREE, /`qdfs doctor` says how to replace dn-1$/],
 ])("the alarm names the way out, and ends with the damage: %j", async (shape, way) => {
   const { cluster, client, damage, until } = await start(shape);
   const alarms = async () => {

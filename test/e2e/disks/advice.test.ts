@@ -87,6 +87,22 @@ slow("separate servers get a new DataNode in place of a lost one", async () => {
   await store.expectCured("node-down");
 });
 
+slow("separate servers replace a DataNode that was put back to an old copy, without a restore", async () => {
+  const nodes = [1, 2, 3].map((number) => `qdfs datanode --port 710${number} --data d${number} --supernode 127.0.0.1:7000`);
+  await using store = await AdvisedStore.create(["qdfs supernode --data super", ...nodes]);
+  await store.stop();
+  await store.shell("cp -a d3 old");
+  await store.restart();
+  await store.shell("qdfs put -r files /later");
+  await store.stop();
+  await store.shell("rm -r d3; mv old d3");
+  await store.restart(store.commands.slice(0, -1));
+  expect(await store.shell(`${nodes[2]} 2>&1 || true`)).toContain("DISK_REFUSED");
+  await store.follow("disk-refused", ["qdfs datanode --port 0 ", "qdfs remove --dead dn-3 "]);
+  await store.expectCured("disk-refused");
+  expect(await store.shell("qdfs get -r /later later >&2; diff -r files later")).toBe("");
+});
+
 slow("one directory is encrypted by a backup and a restore", async () => {
   await using store = await AdvisedStore.create(["qdfs server plain"], "umask 077; head -c 32 /dev/urandom > key");
   await store.shell("qdfs backup --to backup --init --backup-key backup.key");

@@ -40,7 +40,7 @@ test("what only a SuperNode knows is unknown without one, and never zero", () =>
 
 test("all is well only if nothing is wrong", () => {
   expect(statusOf(observationsOf()).headline).toMatchObject({ severity: "note", short: "All well" });
-  const raised = [{ node: 2, alarm: { kind: "unreadable", count: 1, words: ["disk I/O error"] } }];
+  const raised = [{ node: 2, alarm: { kind: "forged", count: 1, words: ["dn-3 invents maps"] } }];
   const { headline } = statusOf(observationsOf({ status: { raised } }));
   expect(headline).toEqual({ severity: "critical", short: "1 problem", sentence: "All files can be read and written." });
 });

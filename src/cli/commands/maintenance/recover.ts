@@ -11,12 +11,14 @@ import {
 import type { Client } from "../../../client/client.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies, formatMany } from "../../../core/base/units.ts";
 import type { ObservedMap } from "../../../core/cluster/health/health.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { deadOf, writesEverywhere } from "../../../core/cluster/map/standing.ts";
 import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
+import { REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { REPAIR_PROGRESS } from "../../administration/leave.ts";
@@ -96,6 +98,11 @@ export class RecoverCommand extends ClientCommand {
         output.row({ ...row, state: "recovered" }, "a SuperNode leads. `qdfs doctor` shows whether disks are left to replace");
         return Exit.DONE;
       }
+      const before = observations.map.policy.n;
+      if (n < before && before > REPLICAS_DEFAULT)
+        output.notice(
+          shellCommand`the cluster does not return to ${String(before)} copies by itself. When the new disks have joined, run: qdfs quorum set majority,n=${String(before)}`,
+        );
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
       output.row({ ...row, state: "recovered" }, `the cluster is in service, with ${formatCopies(n)} of each file${short}`);
       return Exit.DONE;

@@ -103,11 +103,10 @@ async function endOf(client: Client, node: NodeNumber, pass: number, show: (scru
 function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError {
   const example = findings.find(({ repaired }) => !repaired);
   const words = example === undefined ? "" : `, for example ${formatFinding(example)}`;
-  return new QdfsError(
-    "CORRUPT",
-    `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}; it keeps trying`,
-    withOldNames({ node, unrepaired: count }),
-  );
+  return new QdfsError("CORRUPT", `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}`, {
+    ...withOldNames({ node, unrepaired: count }),
+    hint: "`qdfs doctor` names the next step",
+  });
 }
 
 function rowOf(scrub: NodeScrub): object {

@@ -10,9 +10,9 @@ import { backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
-import { headline } from "../../../core/doctor/headline.ts";
+import { observedHeadline } from "../../../core/doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
-import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { formatBackups } from "../../../core/doctor/store-backups.ts";
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../../core/views/servers.ts";
@@ -148,7 +148,7 @@ function formatDiagnosis(
   const details = findings.flatMap((finding) => ["", ...findingLines(finding)]);
   const legend = addressLegend(details.join("\n"), map);
   const lines = [
-    headline(map, answering(observations), status, files, observations.lost).sentence,
+    observedHeadline(observations).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
     ...(observations.mirrors ?? []).map(formatMirrorLine),

@@ -35,7 +35,7 @@ A DataNode is refused, because its directory is a copy or was rolled back to an 
 DataNode, if it still exists and was not refused, too. Otherwise copy all directories, and use --restored as follows. Files
 that were deleted since the older state may then come back. If all other DataNodes answer and serve all files, and \`qdfs doctor\`
 reports no fork, you can instead move the directory aside, start a new DataNode, and run \`qdfs remove --dead\` for the old one.
-That brings back no files or revoked keys. With \`qdfs server\`, the doctor prints the \`qdfs replace\` that does it.
+That brings back no files or revoked keys. The doctor prints these commands, or the \`qdfs replace\` that does the same.
 
 The history has forked, because a rolled-back directory served before the untouched machines were up: do not empty any
 directory, because both sides may have writes of their own. Run \`qdfs doctor\` while all machines are up. Then stop all servers,

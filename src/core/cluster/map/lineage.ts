@@ -94,7 +94,7 @@ export function formatDiskRefusal(map: ClusterMap, number: NodeNumber, problem: 
   const otherwise =
     map.policy.n === 1
       ? `Otherwise, to continue with the data in this directory, ${RESTORE_STEPS}`
-      : `Do not empty this directory. Start all machines, and run \`qdfs doctor\`. To continue with this directory, copy all data directories first, ${RESTORE_STEPS}`;
+      : `Do not empty this directory. Start all other servers, and run \`qdfs doctor\`, which says whether they have everything. Only if you must continue with this directory, copy all data directories first, ${RESTORE_STEPS}`;
   return `${name} is refused: this data directory ${why}. ${otherwise}. See \`qdfs help recovery\``;
 }
 

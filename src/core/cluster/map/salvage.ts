@@ -6,6 +6,9 @@ import { type ClusterMap, NodeState } from "../../wire/messages.ts";
 export const SALVAGE_RUNBOOK = '"Salvage a cluster" in docs/operations/runbooks.md';
 export const IF_DATA_IS_LOST = `If all disks of some data are permanently lost, see ${SALVAGE_RUNBOOK}`;
 
+/** For a request that has failed on damaged data. Trying again would not help. */
+export const IF_DAMAGED = "`qdfs doctor` says how to repair the damage";
+
 /** The DataNodes of all replica sets that are completely down. It is empty if no DataNode is left from which to salvage. */
 function lastReplicasDown(map: ClusterMap): readonly NodeNumber[] {
   const down = new Set(map.nodes.filter(({ state }) => state === NodeState.DOWN).map(({ number }) => number));

@@ -23,7 +23,7 @@ export function singleNodeFindings(findings: readonly DoctorFinding[]): readonly
   // No other DataNode could take over, so giving this one up repairs nothing.
   return byCause(reworded).map((one) => ({
     ...one,
-    fix: one.fix.filter((line) => !/^qdfs (remove --dead|ls -r --node)|the removal is refused/.test(line)),
+    fix: one.fix.filter((line) => !/^qdfs (remove --dead|ls -r --node)/.test(line)),
   }));
 }
 

@@ -14,10 +14,10 @@ import { isReplica } from "../../../core/cluster/map/map.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
-import { addition } from "../../../core/doctor/disk-advice.ts";
-import { type Exposure, exposures, shortOf, stoppedBy } from "../../../core/doctor/exposure.ts";
+import { waysToGrow } from "../../../core/doctor/disk-advice.ts";
+import { type Exposure, exposures, hasLastShards, LAST_SHARDS, shortOf, stoppedBy } from "../../../core/doctor/exposure.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
-import { type Headline, headline } from "../../../core/doctor/headline.ts";
+import { type Headline, observedHeadline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { codeFinding } from "../../../core/doctor/shards.ts";
@@ -38,12 +38,13 @@ export function statusOf(observations: Observations): Status {
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
   const isSingle = map.nodes.length === 1 && n === 1;
   const findings = (isSingle ? singleNodeFindings : byCause)(withCodeAdvice(diagnose(observations), observations));
-  const said = headline(map, live, status, undefined, observations.lost);
+  const said = observedHeadline(observations);
   const backup = shownBackup(observations);
+  const [addition = "", ...laterAdditions] = waysToGrow(map);
   const died = new Map(
     exposures(map, live).map((exposure) => [
       exposure.node,
-      isSingle ? "all files would be unavailable" : formatDeath(exposure, map.partitions.length),
+      isSingle ? "all files would be unavailable" : formatDeath(exposure, observations),
     ]),
   );
   return {
@@ -63,7 +64,8 @@ export function statusOf(observations: Observations): Status {
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
     nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
-    addition: shownCommand(addition(map)),
+    addition: shownCommand(addition),
+    laterAdditions: laterAdditions.map(shownCommand),
     moves: status?.rebalance ?? null,
   };
 }
@@ -172,13 +174,14 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
 }
 
 /** Describes the worst consequence that the failure of a DataNode would have. */
-function formatDeath(exposure: Exposure, partitions: number): string {
+function formatDeath(exposure: Exposure, { map, status }: Observations): string {
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
-  if (lost.length > 0 && lost.length === partitions) return "no copy of any file would be left";
+  if (lost.length > 0 && lost.length === map.partitions.length) return "no copy of any file would be left";
   if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
   if (exposure.fewShards.length > 0) return "large files would have too few shards";
   if (stopping > 0) return `${formatMany(stopping, "partition")} would be unavailable`;
+  if (hasLastShards(status)) return LAST_SHARDS;
   return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "no outage";
 }
 

@@ -84,6 +84,8 @@ export interface Status {
   readonly nodes: readonly Node[];
   /** The command that adds another DataNode. */
   readonly addition: Command;
+  /** The steps after `addition`, and the other way of using a new disk. */
+  readonly laterAdditions: readonly Command[];
   /** The progress of rebalancing, or null if every partition is where it belongs. */
   readonly moves: Moves | null;
 }

@@ -1,7 +1,7 @@
 /** Turns what a call of the web console throws into the error that the browser gets. */
 import { type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
-import { withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
+import { IF_DAMAGED, withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -35,6 +35,7 @@ export function rethrow(thrown: unknown, log: Runtime["log"], map: ClusterMap | 
   if (map !== undefined && error instanceof QdfsError && error.retry !== "never") {
     const message = withSalvageAdvice(error.message, map);
     if (message !== error.message) throw new QdfsError(error.code, message, error.details);
+    if (error.details.hasDamage) throw new QdfsError(error.code, `${message}. ${IF_DAMAGED}`, error.details);
   }
   if (isOperatingFailure(error)) throw error;
   log.warn("a request of the page failed because of a bug in qdfs", { why: messageOf(error) });

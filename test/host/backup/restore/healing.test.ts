@@ -225,7 +225,7 @@ test.each(["loseFile", "damageHead"])("after %s, the doctor's first line does no
   const site = await savedSite(1);
   site.damage((rows) => rows[fault](PATH));
   const { map, status, files } = await site.until(site.client.examine(100));
-  expect(headline(map, new Set([1]), status, files)).toMatchObject({ severity: "critical", short: "Records damaged" });
+  expect(headline(map, new Set([1]), status, { files })).toMatchObject({ severity: "critical", short: "Records damaged" });
 });
 
 test("the alarms end soon after a locked, erasure-coded old version is healed", async () => {

@@ -18,7 +18,7 @@ function milliseconds(ms: number | null | undefined): string {
 }
 
 export function Nodes({ status }: { readonly status: Status }) {
-  const { nodes, addition } = status;
+  const { nodes, addition, laterAdditions } = status;
   const hasPeers = !isSingleNode(status);
   const hasZones = nodes.some(({ zone }) => zone !== "");
   const times = new Map(useResponseTimes().map((one) => [one.node, one]));
@@ -66,8 +66,12 @@ export function Nodes({ status }: { readonly status: Status }) {
       <section>
         <h2>Add a node</h2>
         <p class="soft">A new node gets its share of the files at once, while the cluster keeps serving.</p>
-        {addition.remark !== "" && <p class="soft">{addition.remark}:</p>}
-        <Command>{addition.command}</Command>
+        {[addition, ...laterAdditions].map(({ command, remark }) => (
+          <div key={command}>
+            {remark !== "" && <p class="soft">{remark}:</p>}
+            <Command>{command}</Command>
+          </div>
+        ))}
       </section>
     </>
   );
