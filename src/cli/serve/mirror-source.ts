@@ -1,13 +1,13 @@
 /** Connects `qdfs mirror` and `qdfs server --mirror` to their source. */
-import { lookup } from "node:dns/promises";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount, parseDuration, parseSeconds } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { RunOptions, SourceService } from "../../frontends/s3/mirror/run.ts";
 import { listBuckets, RemoteSource } from "../../frontends/s3/mirror/source.ts";
-import { loadAwsProfile } from "../../frontends/s3-client/aws-profile.ts";
-import { parseBucketUrl } from "../../frontends/s3-client/bucket-url.ts";
-import { REGION_DEFAULT } from "./s3-access.ts";
+import { serviceAddress } from "../../frontends/s3-client/bucket-url.ts";
+import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate-bucket.ts";
+import type { Output } from "../output/output.ts";
+import { locateOptions } from "../transfers/locate-options.ts";
 
 export const EVERY_DEFAULT = "5m";
 const EVERY_MS_MIN = 1_000;
@@ -19,20 +19,14 @@ export interface MirroredService extends SourceService {
 }
 
 /** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export async function openService(
-  url: string,
-  flags: { readonly endpointUrl?: string | undefined; readonly profile?: string | undefined },
-  runtime: Runtime,
-): Promise<MirroredService> {
-  const { endpointUrl, region = REGION_DEFAULT, ...keys } = loadAwsProfile(process.env, flags.profile);
-  const isKnownHost = (name: string) => lookup(name).then(Boolean, () => false);
-  const context = { chosenEndpoint: flags.endpointUrl, usualEndpoint: endpointUrl, region, isKnownHost, mayLackBucket: true };
-  const { endpoint, bucket, prefix } = await parseBucketUrl(url, context);
+export async function openService(url: string, flags: BucketFlags, runtime: Runtime, output: Output): Promise<MirroredService> {
+  const located = await locateBucket(url, flags, locateOptions(output, true));
+  const { endpoint, bucket, prefix } = located;
   if (prefix !== "")
     throw new QdfsError("BAD_USAGE", "a mirror copies whole buckets", { hint: "`qdfs import` copies a part of one" });
-  const options = { endpoint, ...keys, region, runtime };
+  const options = { ...located, runtime };
   return {
-    address: endpoint.origin,
+    address: serviceAddress(endpoint),
     bucket: bucket || undefined,
     buckets: async () => (bucket === "" ? await listBuckets(options) : [bucket]),
     open: (name) => new RemoteSource({ ...options, bucket: name }),

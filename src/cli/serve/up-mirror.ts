@@ -32,7 +32,7 @@ export async function prepareMirror(flags: MirrorFlags, output: Output): Promise
   ]);
   const runtime = realRuntime("quiet");
   const options = parseFollowFlags(mirrorEvery, mirrorMaxDelete, mirrorKeep, "--mirror-");
-  const service = await openService(mirror, {}, runtime);
+  const service = await openService(mirror, {}, runtime, output);
   const say = (bucket: string | undefined, text: string): void =>
     output.notice(oneLine(bucket === undefined ? text : `${bucket}: ${text}`), "mirror");
   const stopping = new AbortController();

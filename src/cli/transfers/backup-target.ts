@@ -1,17 +1,19 @@
 /** Turns the TARGET of `qdfs backup` and `qdfs restore-backup` into a directory or a bucket. */
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { QdfsError } from "../../core/base/errors.ts";
+import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate-bucket.ts";
 import { BucketTarget } from "../../host/backup/target/bucket-target.ts";
 import { DirectoryTarget } from "../../host/backup/target/directory-target.ts";
 import type { Target } from "../../host/backup/target/target.ts";
 import type { Output } from "../output/output.ts";
-import { type BucketFlags, locateBucket, retryReporter } from "./import-bucket.ts";
+import { retryReporter } from "./import-bucket.ts";
+import { locateOptions } from "./locate-options.ts";
 
 /** Does not access the target yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function locateTarget(typed: string, flags: BucketFlags, output: Output): Promise<Target> {
   if (typed.includes("://"))
     return new BucketTarget({
-      ...(await locateBucket(typed, flags)),
+      ...(await locateBucket(typed, flags, locateOptions(output))),
       runtime: realRuntime("quiet"),
       onRetry: retryReporter(output),
     });

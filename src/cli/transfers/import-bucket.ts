@@ -1,6 +1,5 @@
 /** Connects `qdfs import` to the other service, and prints what the import does. */
 
-import { lookup } from "node:dns/promises";
 import type { Client } from "../../client/connect.ts";
 import { type Exit, QdfsError } from "../../core/base/errors.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
@@ -8,16 +7,15 @@ import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatSize } from "../../core/base/units.ts";
 import { copyBucket, type ImportCounts, type ImportOptions, type Source } from "../../frontends/s3/import/copy-bucket.ts";
 import type { Keep } from "../../frontends/s3/import/settings.ts";
-import { loadAwsProfile } from "../../frontends/s3-client/aws-profile.ts";
-import { type BucketUrl, parseBucketUrl } from "../../frontends/s3-client/bucket-url.ts";
-import type { ConnectionOptions } from "../../frontends/s3-client/connection.ts";
+import { serviceAddress } from "../../frontends/s3-client/bucket-url.ts";
+import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate-bucket.ts";
 import { RemoteBucket } from "../../frontends/s3-client/remote-bucket.ts";
 import { author } from "../../host/local/author.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
-import { REGION_DEFAULT } from "../serve/s3-access.ts";
+import { locateOptions } from "./locate-options.ts";
 
 /** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
 const TRIES_NOTICED = 4;
@@ -39,35 +37,19 @@ export interface OpenedSource extends Source {
   open(bucket: string): RemoteBucket;
 }
 
-export interface BucketFlags {
-  readonly endpointUrl: string | undefined;
-  readonly profile: string | undefined;
-}
-
-/** Finds the endpoint, region and keys for the URL of a bucket. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export async function locateBucket(
-  url: string,
-  flags: BucketFlags,
-  mayLackBucket = false,
-): Promise<BucketUrl & Omit<ConnectionOptions, "runtime">> {
-  const { endpointUrl, region = REGION_DEFAULT, ...keys } = loadAwsProfile(process.env, flags.profile);
-  const isKnownHost = (name: string) => lookup(name).then(Boolean, () => false);
-  const context = { chosenEndpoint: flags.endpointUrl, usualEndpoint: endpointUrl, region, isKnownHost, mayLackBucket };
-  return { ...(await parseBucketUrl(url, context)), ...keys, region };
-}
-
 export function retryReporter(output: Output): (failure: QdfsError, tries: number) => void {
   return ({ message }, tries) => output[tries === TRIES_NOTICED ? "notice" : "explain"](`${oneLine(message)}; trying again`);
 }
 
 /** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function openSource(url: string, flags: BucketFlags, output: Output, mayLackBucket = false): Promise<OpenedSource> {
-  const { endpoint, bucket, prefix, ...keys } = await locateBucket(url, flags, mayLackBucket);
-  if (bucket !== "") output.explain(`from the bucket ${oneLine(bucket)} at ${endpoint.origin}`);
+  const located = await locateBucket(url, flags, locateOptions(output, mayLackBucket));
+  const { endpoint, bucket, prefix } = located;
+  if (bucket !== "") output.explain(`from the bucket ${oneLine(bucket)} at ${serviceAddress(endpoint)}`);
   const onRetry = retryReporter(output);
   const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const runtime = realRuntime("quiet");
-  const open = (name: string) => new RemoteBucket({ endpoint, bucket: name, ...keys, runtime, onRetry });
+  const open = (name: string) => new RemoteBucket({ ...located, bucket: name, runtime, onRetry });
   return { remote: open(bucket), open, bucket, prefix, runtime };
 }
 

@@ -6,9 +6,12 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { homeDirectory } from "../../core/base/home.ts";
+import type { AddressingStyle } from "./addressing.ts";
+import { AwsConfig, FILE_BYTES_MAX, type Settings } from "./aws-config.ts";
 import { type Environment, namesProxy } from "./proxy-variables.ts";
 import { Routes } from "./routes.ts";
 
+/** The region, endpoint and CA bundle are as release 0.9.0 read them. locate-bucket.ts chooses between them and `cli`. */
 export interface AwsProfile {
   readonly accessKey: string;
   readonly secretKey: string;
@@ -17,26 +20,40 @@ export interface AwsProfile {
   readonly endpointUrl: string | undefined;
   /** The file with the certificate authorities for TLS. */
   readonly caBundle: string | undefined;
+  readonly addressingStyle: AddressingStyle | undefined;
+  readonly cli: CliChoice;
+  readonly warnings: readonly string[];
   /** Present if the environment names a proxy. */
   readonly routes?: Routes;
 }
 
-const FILE_BYTES_MAX = 4 * 1024 * 1024;
+/** What the AWS CLI takes from the same variables and files. */
+export interface CliChoice extends Pick<AwsProfile, "region" | "endpointUrl" | "caBundle"> {
+  /** Follows `s3` in the name of Amazon's host, as in `-fips.dualstack`. */
+  readonly amazonVariant: string;
+}
+
+type Variable = (name: string) => string | undefined;
 
 /**
  * @param chosen the profile that the user has named. Its keys count instead of those in the environment
  * @throws QdfsError BAD_USAGE, LOCAL_FILE
  */
 export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
-  const variable = (name: string) => env[name]?.trim() || undefined;
-  const name = chosen ?? variable("AWS_PROFILE") ?? "default";
+  const variable: Variable = (name) => env[name]?.trim() || undefined;
   const directory = join(homeDirectory(env), ".aws");
   const hasKeys = chosen === undefined && (variable("AWS_ACCESS_KEY_ID") ?? variable("AWS_SECRET_ACCESS_KEY")) !== undefined;
-  const config = readSection(variable("AWS_CONFIG_FILE") ?? join(directory, "config"), [`profile ${name}`, name], hasKeys);
-  const credentialsFile = variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(directory, "credentials");
-  const credentials = hasKeys ? undefined : readSection(credentialsFile, [name], false);
+  const configFile = new AwsConfig(variable("AWS_CONFIG_FILE") ?? join(directory, "config"), hasKeys);
+  const credentialsFile = new AwsConfig(variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(directory, "credentials"), hasKeys);
+  const flatSections = (name: string) =>
+    [credentialsFile.flatSection(name), configFile.flatSection(`profile ${name}`, name)] as const;
+  const named = chosen ?? variable("AWS_PROFILE");
+  const cliName = named ?? variable("AWS_DEFAULT_PROFILE") ?? "default";
+  // Earlier releases ignored AWS_DEFAULT_PROFILE, and worked if they found keys without it.
+  const name = named ?? (hasKeys || flatSections("default").some((one) => one.has("aws_access_key_id")) ? "default" : cliName);
+  const [credentials, config] = flatSections(name);
   // Access key, secret and session token all come from the same source.
-  const section = credentials?.has("aws_access_key_id") ? credentials : config;
+  const section = credentials.has("aws_access_key_id") ? credentials : config;
   const [accessKey, secretKey, sessionToken] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].map((part) =>
     hasKeys ? variable(part.toUpperCase()) : section.get(part),
   );
@@ -46,15 +63,63 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
     const hint = "for a profile with a role or with single sign-on, `aws configure export-credentials --format env` prints them";
     throw new QdfsError("BAD_USAGE", `${message}: the profile ${JSON.stringify(name)} in ${directory} has none`, { hint });
   }
+  const merged = new Map([...configFile.section(`profile ${name}`, name), ...credentialsFile.section(name)]);
+  const cli = cliChoice(variable, merged, configFile);
+  const warnings = profileWarnings(merged, configFile);
+  if (name !== cliName)
+    warnings.push(
+      `the AWS CLI would use the profile ${JSON.stringify(cliName)} of AWS_DEFAULT_PROFILE, but qdfs uses "default". To choose, set AWS_PROFILE`,
+    );
   return {
     accessKey,
     secretKey,
     sessionToken,
-    region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? credentials?.get("region") ?? config.get("region"),
+    region:
+      variable("AWS_REGION") ??
+      variable("AWS_DEFAULT_REGION") ??
+      (hasKeys ? undefined : credentials.get("region")) ??
+      config.get("region"),
     endpointUrl: variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? config.get("endpoint_url"),
     caBundle: variable("AWS_CA_BUNDLE") ?? config.get("ca_bundle"),
+    addressingStyle: (["path", "virtual"] as const).find((style) => style === merged.get("s3.addressing_style")),
+    cli,
+    warnings,
     ...(namesProxy(env) && { routes: new Routes(env) }),
   };
+}
+
+function cliChoice(variable: Variable, profile: Settings, config: AwsConfig): CliChoice {
+  const isOn = (name: string): boolean =>
+    (variable(`AWS_${name.toUpperCase()}`) ?? profile.get(`s3.${name}`) ?? profile.get(name))?.toLowerCase() === "true";
+  // Several services advise this plugin, which reads the endpoint that is indented below `s3 =`.
+  const hasPlugin = [...config.section("plugins").values()].includes("awscli_plugin_endpoint");
+  const configured =
+    variable("AWS_ENDPOINT_URL_S3") ??
+    variable("AWS_ENDPOINT_URL") ??
+    servicesOf(profile, config).get("s3.endpoint_url") ??
+    (hasPlugin ? profile.get("s3.endpoint_url") : undefined) ??
+    profile.get("endpoint_url");
+  return {
+    region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile.get("region"),
+    endpointUrl: isOn("ignore_configured_endpoint_urls") ? undefined : configured,
+    caBundle: variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle"),
+    amazonVariant: (isOn("use_fips_endpoint") ? "-fips" : "") + (isOn("use_dualstack_endpoint") ? ".dualstack" : ""),
+  };
+}
+
+function servicesOf(profile: Settings, config: AwsConfig): Settings {
+  return profile.has("services") ? config.section(`services ${profile.get("services")}`) : new Map();
+}
+
+/** The AWS CLI refuses such profiles. Earlier releases of qdfs worked with them. */
+function profileWarnings(profile: Settings, config: AwsConfig): string[] {
+  const warnings: string[] = [];
+  const style = profile.get("s3.addressing_style") ?? "auto";
+  if (!["auto", "path", "virtual"].includes(style))
+    warnings.push(`addressing_style in the AWS profile must be auto, path or virtual, so ${JSON.stringify(style)} is ignored`);
+  if (profile.has("services") && servicesOf(profile, config).size === 0)
+    warnings.push(`the AWS profile names the section [services ${profile.get("services")}], which is missing or empty`);
+  return warnings;
 }
 
 /** Returns the certificates as PEM. @throws QdfsError LOCAL_FILE */
@@ -69,30 +134,4 @@ export function readCaBundle(file: string): string {
     const hint = "correct AWS_CA_BUNDLE, or ca_bundle in the profile";
     throw new QdfsError("LOCAL_FILE", `the CA bundle ${file} cannot be used: ${messageOf(error)}`, { file, hint });
   }
-}
-
-/** The settings in the sections of these names. `isOptional`: a file that cannot be read has none, like one that is missing. */
-function readSection(file: string, names: readonly string[], isOptional: boolean): ReadonlyMap<string, string> {
-  try {
-    const found = statSync(file, { throwIfNoEntry: false });
-    if (found?.isFile() !== true) return new Map();
-    if (found.size > FILE_BYTES_MAX) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`);
-    return parseSection(readFileSync(file, "utf8"), names);
-  } catch (error) {
-    if (isOptional) return new Map();
-    throw new QdfsError("LOCAL_FILE", `${file} cannot be read: ${messageOf(error)}`, { file });
-  }
-}
-
-function parseSection(text: string, names: readonly string[]): ReadonlyMap<string, string> {
-  const settings = new Map<string, string>();
-  let isInside = false;
-  for (const raw of text.split("\n")) {
-    const line = raw.replace(/(^|\s)[#;].*/s, "").trim();
-    const equals = line.indexOf("=");
-    if (line.startsWith("[")) isInside = names.includes(line.slice(1, -1).replaceAll('"', "").trim().replace(/\s+/, " "));
-    else if (isInside && equals > 0 && equals < line.length - 1)
-      settings.set(line.slice(0, equals).trim().toLowerCase(), line.slice(equals + 1).trim());
-  }
-  return settings;
 }

@@ -1,10 +1,15 @@
-/** Parses the URL of a bucket. After `s3://` comes a bucket, as for Amazon's tools, or the host of a service with TLS. */
+/**
+ * Parses the URL of a bucket. After `s3://` comes a bucket, as for Amazon's tools, or the host of a service with TLS. After a host
+ * comes the bucket. If the endpoint has a path, that stands between two double slashes: `https://HOST//PATH//BUCKET`.
+ */
 import { QdfsError } from "../../core/base/errors.ts";
 
 export interface BucketUrl {
   readonly endpoint: URL;
   readonly bucket: string;
   readonly prefix: string;
+  /** Whether the URL itself names the endpoint. */
+  readonly hasHost: boolean;
 }
 
 export interface BucketUrlContext {
@@ -12,6 +17,8 @@ export interface BucketUrlContext {
   readonly chosenEndpoint?: string | undefined;
   /** From the environment or a profile. */
   readonly usualEndpoint?: string | undefined;
+  /** Replaces `usualEndpoint` as the place of a bucket, but has no say in whether a name is a bucket or a host. */
+  readonly overridingEndpoint?: string | undefined;
   readonly region: string;
   /** The URL may name a whole service. Its bucket is then "". */
   readonly mayLackBucket?: boolean;
@@ -23,18 +30,27 @@ export interface BucketUrlContext {
 export async function parseBucketUrl(text: string, context: BucketUrlContext): Promise<BucketUrl> {
   const [, scheme = "", first = "", rest = ""] = /^(s3|https?):\/\/([^/]+)\/?(.*)$/is.exec(text) ?? [];
   if (first === "" || first.includes("@") || /^[^:[]*:\d*\D/.test(first)) throw badUrl(text);
-  const { chosenEndpoint, usualEndpoint, region } = context;
+  const { chosenEndpoint, overridingEndpoint, usualEndpoint, region } = context;
   const isS3 = scheme.toLowerCase() === "s3";
   if (isS3 && (await isBucket(first, rest, context))) {
-    const endpoint = chosenEndpoint ?? usualEndpoint ?? amazonEndpoint(region);
-    return { endpoint: parseEndpoint(endpoint), bucket: first, prefix: rest };
+    const endpoint = chosenEndpoint ?? overridingEndpoint ?? usualEndpoint ?? amazonEndpoint(region);
+    if (endpoint === undefined)
+      throw new QdfsError("BAD_USAGE", `Amazon has no region ${JSON.stringify(region)}: name the service with --endpoint-url`);
+    return { endpoint: requireEndpoint(endpoint), bucket: first, prefix: rest, hasHost: false };
   }
   if (chosenEndpoint !== undefined) throw new QdfsError("BAD_USAGE", "with --endpoint-url, write the bucket as s3://BUCKET");
   if (/[?#]/.test(rest) || !isEncoded(rest))
     throw new QdfsError("BAD_USAGE", "in the prefix of this URL, write ? as %3F, # as %23 and % as %25");
-  const [bucket = "", ...prefix] = decodeURIComponent(rest).split("/");
-  if (bucket === "" && !(context.mayLackBucket && rest === "")) throw badUrl(text);
-  return { endpoint: parseEndpoint(`${isS3 ? "https" : scheme}://${first}`), bucket, prefix: prefix.join("/") };
+  const [, path = "", inService = rest] = /^((?:\/[^/]+)+)\/(?:\/|$)(.*)$/s.exec(rest) ?? [];
+  const [bucket = "", ...prefix] = decodeURIComponent(inService).split("/");
+  if (bucket === "" && !(context.mayLackBucket && inService === "")) throw badUrl(text);
+  const endpoint = requireEndpoint(`${isS3 ? "https" : scheme}://${first}${path}`);
+  return { endpoint, bucket, prefix: prefix.join("/"), hasHost: true };
+}
+
+/** The URL of a whole service, as `parseBucketUrl` reads it. That of a bucket is this, a slash, and the bucket's name. */
+export function serviceAddress({ origin, pathname }: URL): string {
+  return pathname === "/" ? origin : `${origin}/${pathname}/`;
 }
 
 async function isBucket(first: string, rest: string, context: BucketUrlContext): Promise<boolean> {
@@ -46,25 +62,36 @@ async function isBucket(first: string, rest: string, context: BucketUrlContext):
   return usualEndpoint === undefined ? !(await context.isKnownHost(first)) : URL.parse(usualEndpoint)?.hostname !== first;
 }
 
-function amazonEndpoint(region: string): string {
-  if (/^[a-z]{2}(-[a-z]+)+-\d+$/.test(region))
-    return `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  throw new QdfsError("BAD_USAGE", `Amazon has no region ${JSON.stringify(region)}: name the service with --endpoint-url`);
+/** Undefined: Amazon has no region of such a name. */
+export function amazonEndpoint(region: string, variant = ""): string | undefined {
+  if (!/^[a-z]{2}(-[a-z]+)+-\d+$/.test(region)) return undefined;
+  return `https://s3${variant}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }
 
-function parseEndpoint(text: string): URL {
+/** A path of the result does not end with a slash. Undefined: the text is no endpoint. */
+export function parseEndpoint(text: string): URL | undefined {
   const url = URL.parse(text);
-  if (url !== null && ["http:", "https:"].includes(url.protocol) && url.href === `${url.origin}/`) return url;
-  throw new QdfsError("BAD_USAGE", `${shown(text)} is not an endpoint; write https://HOST[:PORT], or http://… without TLS`);
+  if (url === null || !["http:", "https:"].includes(url.protocol) || url.href !== url.origin + url.pathname) return undefined;
+  url.pathname = url.pathname.replace(/\/+$/, "");
+  return url.pathname.includes("//") || !isEncoded(url.pathname) ? undefined : url;
+}
+
+function requireEndpoint(text: string): URL {
+  const url = parseEndpoint(text);
+  if (url !== undefined) return url;
+  throw new QdfsError(
+    "BAD_USAGE",
+    `${shownUrl(text)} is not an endpoint; write https://HOST[:PORT][/PATH], or http://… without TLS`,
+  );
 }
 
 function badUrl(text: string): QdfsError {
   const forms = "https://HOST[:PORT]/BUCKET, the same with http://, or s3://BUCKET";
-  return new QdfsError("BAD_USAGE", `${shown(text)} is not the URL of a bucket; write ${forms}`);
+  return new QdfsError("BAD_USAGE", `${shownUrl(text)} is not the URL of a bucket; write ${forms}`);
 }
 
 /** The URL for error messages, with any credentials before an `@` removed. */
-function shown(url: string): string {
+export function shownUrl(url: string): string {
   return url.replace(/^(\w+:\/\/)?.*@/s, "$1…@");
 }
 

@@ -8,7 +8,7 @@
 import { randomUUID } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { QdfsError } from "../../core/base/errors.ts";
-import { parseEtag } from "./etag.ts";
+import { isSameEtag, parseEtag } from "./etag.ts";
 
 /** These must not be signed, because proxies rewrite them. */
 export const NO_CACHE_HEADERS: Readonly<Record<string, string>> = { "cache-control": "no-cache, no-store", pragma: "no-cache" };
@@ -99,7 +99,7 @@ function countCacheSigns(headers: IncomingHttpHeaders): number {
 function contradicts({ statusCode, headers }: IncomingMessage, listed: ListedState | undefined): boolean {
   if (listed === undefined) return false;
   const etag = parseEtag(headers.etag);
-  return statusCode === 404 || (etag !== "" && listed.etag !== "" && etag !== listed.etag);
+  return statusCode === 404 || (etag !== "" && listed.etag !== "" && !isSameEtag(etag, listed.etag));
 }
 
 /** Whether the answer has other content than was listed, from an earlier time. Last-Modified has only whole seconds. */

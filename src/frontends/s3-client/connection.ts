@@ -13,20 +13,27 @@ import { type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
-import { assert, type Details, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import {
+  assert,
+  type Details,
+  type ErrorCode,
+  ignoreFailure,
+  isOperatingFailure,
+  messageOf,
+  QdfsError,
+} from "../../core/base/errors.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import { ORIGINS } from "../s3-protocol/attributes.ts";
-import { parseXml, type XmlNode } from "../s3-protocol/parse-xml.ts";
+import { parseXml, XmlNode } from "../s3-protocol/parse-xml.ts";
 import { readAll } from "../s3-protocol/piece-reader.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
+import { Addressing, type AddressingOptions, type Destination, demandsBucketInHost } from "./addressing.ts";
 import { readCaBundle } from "./aws-profile.ts";
 import { CacheGuard, type ListedState, NO_CACHE_HEADERS, type Reply } from "./cache-guard.ts";
 import { defaultRoute, explainMissingTls, isForeignRefusal, NOT_TLS, type Route, type Routes } from "./routes.ts";
 
-export interface ConnectionOptions {
-  /** `https://HOST[:PORT]` */
-  readonly endpoint: URL;
+export interface ConnectionOptions extends AddressingOptions {
   readonly accessKey: string;
   readonly secretKey: string;
   /** Only temporary keys have one. */
@@ -39,6 +46,18 @@ export interface ConnectionOptions {
   readonly runtime: Pick<Runtime, "timers" | "random">;
   /** Called before the pause that follows a failed try. */
   readonly onRetry?: (failure: QdfsError, tries: number) => void;
+}
+
+export interface GetOptions {
+  readonly range?: string | undefined;
+  readonly listed?: ListedState;
+  /** Some services unpack a gzip object unless this is set. Others then compress an object that is not compressed. */
+  readonly acceptsGzip?: boolean | undefined;
+}
+
+/** A destination, and the way to it. */
+interface Way extends Destination {
+  readonly route: Route;
 }
 
 interface WholeRequest {
@@ -67,9 +86,10 @@ const PAUSE_BASE_MS = 250;
 const PAUSE_MS_MAX = 10_000;
 const RETRY_AFTER_MS_MAX = 60_000;
 /** A lower retry limit for complete but wrong responses, which seldom improve and may be large. */
-const WRONG_ANSWER_TRIES_MAX = 3;
+export const WRONG_ANSWER_TRIES_MAX = 3;
 /** After this many requests in a row exhaust their retries, the service counts as down, and requests are no longer retried. */
 const GIVEN_UP_MAX = 16;
+const PROBE_TIMEOUT_MS = 20_000;
 const SILENT_MS_MAX = 2 * 60_000;
 /** The limit of a response that is read whole. It is above the largest object of a benchmark. */
 const RESPONSE_BYTES_MAX = 128 * 1024 * 1024;
@@ -86,6 +106,7 @@ const TRANSIENT_S3_CODES: readonly unknown[] = [
   "ServiceUnavailable",
   "OperationAborted",
 ];
+const NOT_UNDERSTOOD = /^(Invalid(Argument|Request|Parameter|Encoding)|BadRequest|NotImplemented|NotSupported|Unsupported)/;
 /** The codes of errors that occur before a request is sent, including those of an untrusted certificate. */
 const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|^ERR_PROXY_TUNNEL$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
 const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
@@ -115,6 +136,12 @@ export function refusalIn(error: unknown): Pick<DetailsOf<"NOT_ALLOWED">, "statu
   return detailsOf(error, "NOT_FOUND", "NOT_ALLOWED", "NODE_UNREACHABLE");
 }
 
+/** Whether the service has refused a request because it does not know the operation, or one of its parameters. */
+export function isNotUnderstood(error: unknown): boolean {
+  const { status, s3Code = "" } = refusalIn(error);
+  return status === 501 || (status === 400 && NOT_UNDERSTOOD.test(s3Code));
+}
+
 /** `server` is the Server header. It does not identify AWS alone, because rclone also calls itself AmazonS3. */
 export function isAwsOrCeph({ hostname }: URL, server: string): boolean {
   if (server === "AmazonS3") return /(^|\.)s3([.-].+)?\.amazonaws\.com(\.cn)?$/.test(hostname);
@@ -125,6 +152,7 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #tls: { readonly ca?: string };
   readonly #cacheGuard = new CacheGuard();
+  readonly #addressing: Addressing;
   #hasAnswered = false;
   #givenUp = 0;
   /** Whether an answer has named MinIO or its fork Silo as its server. A proxy may hide that. */
@@ -135,6 +163,7 @@ export class Connection {
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
+    this.#addressing = new Addressing(options, (destination) => this.#probe(destination));
     const { endpoint, caBundle } = options;
     this.#tls = endpoint.protocol === "https:" && caBundle !== undefined ? { ca: readCaBundle(caBundle) } : {};
   }
@@ -168,27 +197,29 @@ export class Connection {
    * @throws QdfsError NOT_FOUND, NOT_ALLOWED, NODE_UNREACHABLE, NODE_SILENT. The details of a refusal have its `status` and,
    * if it is in the words of S3, its `s3Code`
    */
-  async get(path: string, what: string, range?: string, listed?: ListedState): Promise<IncomingMessage> {
-    const route = await this.#route();
-    const reply = await this.#cacheGuard.fetch(path, (sentPath) => this.#ask(route, sentPath, what, range), listed);
+  async get(path: string, what: string, options: GetOptions = {}): Promise<IncomingMessage> {
+    const reply = await this.#cacheGuard.fetch(path, (sentPath) => this.#ask(sentPath, what, options), options.listed);
     if (reply === undefined) {
+      const { server, route } = await this.#wayTo(await this.#addressing.destinationOf(path));
       const advice = "turn off caching for requests with an Authorization header, or use the service's own address";
-      throw wrongAnswer(`${what}: a cache answers in place of ${this.#options.endpoint.origin}${route.note}; ${advice}`);
+      throw wrongAnswer(`${what}: a cache answers in place of ${server.origin}${route.note}; ${advice}`);
     }
     if (reply.refusal !== undefined) throw reply.refusal;
     return reply.answer;
   }
 
-  async #ask(route: Route, path: string, what: string, range: string | undefined): Promise<Reply> {
-    const answer = await this.#send(route, path, range);
+  async #ask(path: string, what: string, options: GetOptions): Promise<Reply> {
+    const way = await this.#wayTo(await this.#addressing.destinationOf(path));
+    const answer = await this.#send(way, options);
     this.#hasAnswered = true;
     const { statusCode: status = 0, headers } = answer;
     this.isMinio ||= /^(minio|silo\b)/i.test(String(headers.server));
     this.isQdfs ||= "x-qdfs-guarantee" in headers;
     this.honorsAcls ||= isAwsOrCeph(this.#options.endpoint, String(headers.server)) || this.isQdfs;
-    if (status === 200 || (status === 206 && range !== undefined)) return { answer };
-    const subject = isForeignRefusal(answer) ? what + route.note : what;
-    return { answer, refusal: refusalOf(status, headers, await this.#documentIn(answer), subject) };
+    if (status === 200 || (status === 206 && options.range !== undefined)) return { answer };
+    const document = await this.#documentIn(answer);
+    if (this.#addressing.switchesAfter(path, way, document)) return await this.#ask(path, what, options);
+    return { answer, refusal: refusalOf(status, headers, document, isForeignRefusal(answer) ? what + way.route.note : what) };
   }
 
   /** One try of a GET whose answer is XML, with a root of one of these names. @throws QdfsError like `get` */
@@ -208,11 +239,26 @@ export class Connection {
   }
 
   /**
-   * Sends any request exactly once, and reads the whole response, whatever its status.
+   * Sends any request, and reads the whole response, whatever its status. The request is repeated only if the service has refused
+   * it because its bucket was in the path.
    * @throws QdfsError NODE_UNREACHABLE if the request was certainly not sent, and otherwise OUTCOME_UNKNOWN
    */
   async exchange(whole: WholeRequest, timeoutMs: number): Promise<WholeResponse> {
-    const { endpoint, runtime } = this.#options;
+    const destination = await this.#addressing.destinationOf(whole.path);
+    const response = await this.#exchangeAt(destination, whole, timeoutMs);
+    const isMoved = response.status >= 300 && this.#addressing.switchesAfter(whole.path, destination, documentIn(response.body));
+    return isMoved ? await this.exchange(whole, timeoutMs) : response;
+  }
+
+  async #probe(destination: Destination): Promise<XmlNode | undefined> {
+    const request = { method: "GET", responseBytesMax: DOCUMENT_BYTES_MAX };
+    const response = await this.#exchangeAt(destination, request, PROBE_TIMEOUT_MS).catch(ignoreFailure);
+    if (response === undefined || TRANSIENT_STATUSES.includes(response.status)) return undefined;
+    return documentIn(response.body) ?? new XmlNode("");
+  }
+
+  async #exchangeAt(destination: Destination, whole: Omit<WholeRequest, "path">, timeoutMs: number): Promise<WholeResponse> {
+    const { runtime } = this.#options;
     const { promise, resolve, reject } = Promise.withResolvers<WholeResponse>();
     const read = async (answer: IncomingMessage): Promise<WholeResponse> => ({
       status: answer.statusCode ?? 0,
@@ -222,8 +268,9 @@ export class Connection {
           ? await discard(answer, whole.onDiscarded)
           : await readAll(whole.method === "HEAD" ? answer : this.piecesOf(answer), whole.responseBytesMax ?? RESPONSE_BYTES_MAX),
     });
-    const route = await this.#route();
-    const request = this.#open(route, whole);
+    const way = await this.#wayTo(destination);
+    const { server, route } = way;
+    const request = this.#open(way, whole);
     request.on("response", (answer) => read(answer).then(resolve, reject)).on("error", reject);
     sendBody(request, whole.body);
     try {
@@ -233,8 +280,8 @@ export class Connection {
     } catch (error) {
       request.destroy();
       if (error instanceof Error && "code" in error && NOT_CONNECTED.test(String(error.code)))
-        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin}${route.note} cannot be reached: ${messageOf(error)}`);
-      throw new QdfsError("OUTCOME_UNKNOWN", `${endpoint.origin}${route.note} did not answer: ${messageOf(error)}`);
+        throw new QdfsError("NODE_UNREACHABLE", `${server.origin}${route.note} cannot be reached: ${messageOf(error)}`);
+      throw new QdfsError("OUTCOME_UNKNOWN", `${server.origin}${route.note} did not answer: ${messageOf(error)}`);
     }
   }
 
@@ -261,12 +308,7 @@ export class Connection {
 
   /** Undefined: it is not XML, or too large. */
   async #documentIn(answer: IncomingMessage): Promise<XmlNode | undefined> {
-    try {
-      return parseXml((await this.#textIn(answer)) ?? "");
-    } catch (error) {
-      if (error instanceof S3Error) return undefined;
-      throw error;
-    }
+    return documentIn((await this.#textIn(answer)) ?? "");
   }
 
   /** Undefined: it is not UTF-8, or too large. */
@@ -280,40 +322,52 @@ export class Connection {
     }
   }
 
-  async #route(): Promise<Route> {
+  async #wayTo(destination: Destination): Promise<Way> {
     const { routes, endpoint, runtime } = this.#options;
-    return routes === undefined ? defaultRoute(endpoint) : await routes.to(endpoint, this.#tls, runtime.timers);
+    // Many resolvers do not know the names below localhost, so a bucket there is reached at the address of its endpoint.
+    const server = /(^|\.)localhost$/.test(endpoint.hostname) ? endpoint : destination.server;
+    return {
+      ...destination,
+      route: routes === undefined ? defaultRoute(server) : await routes.to(server, this.#tls, runtime.timers),
+    };
   }
 
   /** Signs a request and opens it. The caller sends the body. */
-  #open(route: Route, whole: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
-    const { method, path, headers, body, unsignedPayload } = whole;
-    const { endpoint, accessKey, secretKey, sessionToken, region } = this.#options;
+  #open(
+    { server, path, route }: Way,
+    whole: Omit<WholeRequest, "path">,
+    unsigned: Readonly<Record<string, string>> = {},
+  ): ClientRequest {
+    const { method, headers, body, unsignedPayload } = whole;
+    const { accessKey, secretKey, sessionToken, region } = this.#options;
     const content = body && {
       "Content-Length": String(body.byteLength),
       "X-Amz-Content-Sha256": unsignedPayload ? "UNSIGNED-PAYLOAD" : createHash("sha256").update(body).digest("hex"),
     };
     const signed = sign(
-      { host: endpoint.host, path, method, service: "s3", region, headers: { ...headers, ...content } },
+      { host: server.host, path, method, service: "s3", region, headers: { ...headers, ...content } },
       { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
     );
     return route.open({ path, method, headers: { ...signed.headers, ...unsigned }, ...this.#tls });
   }
 
-  async #send(route: Route, path: string, range: string | undefined): Promise<IncomingMessage> {
-    const { endpoint, runtime } = this.#options;
-    const unsigned = { ...NO_CACHE_HEADERS, [ORIGINS]: "true", ...(range !== undefined && { range }) };
+  async #send(way: Way, { range, acceptsGzip }: GetOptions): Promise<IncomingMessage> {
+    const { runtime } = this.#options;
+    const { server, route } = way;
+    // Google Cloud Storage rewrites Accept-Encoding before it checks the signature.
+    const encoding = { "accept-encoding": acceptsGzip ? "gzip" : "identity" };
+    const unsigned = { ...NO_CACHE_HEADERS, ...encoding, [ORIGINS]: "true", ...(range !== undefined && { range }) };
     let cancel: Cancel = () => {};
     try {
       return await new Promise<IncomingMessage>((resolve, reject) => {
-        const request = this.#open(route, { method: "GET", path }, unsigned).on("response", resolve).on("error", reject);
+        const request = this.#open(way, { method: "GET" }, unsigned).on("response", resolve).on("error", reject);
         cancel = this.#endIfSilent(request);
         request.end();
       });
     } catch (error) {
       if (isOperatingFailure(error)) throw error;
-      const message = `${endpoint.origin}${route.note} cannot be reached: ${messageOf(error)}`;
-      if (NOT_TLS.test(message)) throw await explainMissingTls(endpoint, route, runtime.timers);
+      const message = `${server.origin}${route.note} cannot be reached: ${messageOf(error)}`;
+      if (NOT_TLS.test(message)) throw await explainMissingTls(server, route, runtime.timers);
       // Waiting does not help against a mistyped address or a wrong certificate.
       const isTransient = this.#hasAnswered || (error instanceof Error && "code" in error && CUT_OFF.includes(error.code));
       throw new (isTransient ? TransientError : QdfsError)("NODE_UNREACHABLE", message);
@@ -327,6 +381,16 @@ export class Connection {
     const { runtime, endpoint } = this.#options;
     const why = `${endpoint.origin} has sent nothing for ${SILENT_MS_MAX / 60_000} minutes`;
     return runtime.timers.after(SILENT_MS_MAX, () => connection.destroy(new TransientError("NODE_SILENT", why)));
+  }
+}
+
+/** Undefined: the body is not XML. */
+export function documentIn(body: Buffer | string): XmlNode | undefined {
+  try {
+    return parseXml(body.toString());
+  } catch (error) {
+    if (error instanceof S3Error) return undefined;
+    throw error;
   }
 }
 
@@ -368,6 +432,11 @@ export function refusalOf(
   if (status === 400 && /stored using a form of Server.Side Encryption/i.test(why)) {
     const hint = "qdfs cannot send such a key. Copy the object with a client that has it";
     return new QdfsError("NOT_ALLOWED", `${what}: the object is encrypted with a client's key (SSE-C)`, { status, s3Code, hint });
+  }
+  if (demandsBucketInHost(error)) {
+    const hint =
+      "give an endpoint with a host name instead of an IP address, and no `addressing_style = path` in the AWS profile. The bucket's name must fit into a host name, and with TLS it must have no dot";
+    return new QdfsError("NOT_ALLOWED", `${what}: the service accepts a bucket only in the host name`, { status, s3Code, hint });
   }
   const hint = (status >= 300 && status <= 400 && redirectHint(headers, error)) || undefined;
   return new QdfsError(CODES[status] ?? "NODE_UNREACHABLE", message, { status, s3Code, ...(hint && { hint }) });

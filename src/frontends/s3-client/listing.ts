@@ -35,16 +35,35 @@ export interface Page {
   readonly openKey?: string | undefined;
 }
 
+/** Begins the `next` of a page in version 1 of ListObjects. */
+export const MARKER = "marker=";
+
 export function brokenListing(why: string) {
   return wrongAnswer(`the listing of the other service is broken: ${why}`);
 }
 
-/** A page of ListObjectsV2. @throws TransientError */
-export function parseObjectsPage(page: XmlNode, prefix: string): Page {
+/**
+ * A page of ListObjects. A service that has only version 1 ignores the request for version 2, and answers without a token.
+ * @param asked the `next` of the page before
+ * @throws TransientError
+ */
+export function parseObjectsPage(page: XmlNode, prefix: string, asked = ""): Page {
   const objects = page.all("Contents").map((node) => objectIn(page, node, prefix));
   if (Number(page.textOf("KeyCount")) > objects.length) throw brokenListing("a page has fewer objects than it says");
   if (!isTruncated(page)) return { objects, next: undefined };
-  return { objects, next: `continuation-token=${uriEncoded(continuationIn(page, "NextContinuationToken"))}` };
+  if (page.textOf("NextContinuationToken") || asked.startsWith("continuation-token="))
+    return { objects, next: `continuation-token=${uriEncoded(continuationIn(page, "NextContinuationToken"))}` };
+  // Version 1 need not send a marker. Some services send it without encoding, although they encode the keys.
+  const [lastKey, given] = [objects.at(-1)?.key, page.textOf("NextMarker")];
+  const isLastKey = lastKey !== undefined && (!given || given === lastKey);
+  return { objects, next: `${MARKER}${uriEncoded(isLastKey ? lastKey : decoded(page, continuationIn(page, "NextMarker")))}` };
+}
+
+/** Whether the keys of a page that was requested with URL encoding may have been encoded otherwise than the page says. */
+export function hasDoubtfulEncoding(page: XmlNode): boolean {
+  const keys = page.children.flatMap((node) => node.textOf("Key") ?? []);
+  if (page.textOf("EncodingType") !== "url") return keys.some((key) => /%[0-9a-f]{2}|\+/i.test(key));
+  return keys.some((key) => /[^!-~]|%(?![0-9a-f]{2})/i.test(key));
 }
 
 /** A page of ListObjectVersions. @throws TransientError */
@@ -82,10 +101,13 @@ export async function* groupByKey(pages: AsyncIterable<Page>): AsyncGenerator<re
   }
 }
 
-/** Services list the newest first, but some list all delete markers apart from the other versions. */
+/** Most services list the newest first. Some list the oldest first, and some list all delete markers apart from the versions. */
 function oldestFirst(listed: readonly RemoteObject[]): readonly RemoteObject[] {
-  const versions = listed.toReversed();
   const timeOf = ({ modifiedAt = "" }: RemoteObject) => Date.parse(modifiedAt);
+  const contents = listed.filter(({ isDeleteMarker }) => !isDeleteMarker);
+  const [first, last] = [contents[0], contents.at(-1)];
+  const isAscending = first && last && !first.isLatest && (last.isLatest || timeOf(first) < timeOf(last));
+  const versions = isAscending ? [...listed] : listed.toReversed();
   if (versions.some(({ isDeleteMarker }) => isDeleteMarker)) versions.sort((a, b) => timeOf(a) - timeOf(b) || 0);
   return versions.sort((a, b) => Number(a.isLatest === true) - Number(b.isLatest === true));
 }

@@ -1,19 +1,35 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, type Details, type ErrorCode, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import { taggingIn } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { headerText } from "../s3-protocol/request.ts";
 import { EXACT_KEY } from "../s3-protocol/target.ts";
-import { Connection, type ConnectionOptions, refusalIn, TransientError, wrongAnswer } from "./connection.ts";
-import { parseEtag } from "./etag.ts";
-import { brokenListing, groupByKey, type Page, parseObjectsPage, parseVersionsPage, type RemoteObject } from "./listing.ts";
+import { serviceAddress } from "./bucket-url.ts";
+import {
+  Connection,
+  type ConnectionOptions,
+  type GetOptions,
+  isNotUnderstood,
+  refusalIn,
+  TransientError,
+  WRONG_ANSWER_TRIES_MAX,
+  wrongAnswer,
+} from "./connection.ts";
+import { isSameEtag, looksLikeMd5, mayEtagBeMd5, parseEtag } from "./etag.ts";
+import { Lister } from "./lister.ts";
+import { groupByKey, type RemoteObject } from "./listing.ts";
 import type { OpenedObject, SettingName, SourceBucket } from "./source.ts";
 
-const OBJECTS = { query: "list-type=2", root: "ListBucketResult", parse: parseObjectsPage };
-const VERSIONS = { query: "versions", root: "ListVersionsResult", parse: parseVersionsPage };
+export interface RemoteBucketOptions extends ConnectionOptions {
+  readonly bucket: string;
+  /** False: an ETag that looks like an MD5 need not be one. */
+  readonly checksEtags?: boolean;
+}
+
+const LISTING_ROOT = "ListBucketResult";
 export const SETTING_ROOTS: Readonly<Record<SettingName, readonly string[]>> = {
   versioning: ["VersioningConfiguration"],
   "object-lock": ["ObjectLockConfiguration"],
@@ -24,19 +40,32 @@ const LOCK_ACTIONS = { retention: "s3:GetObjectRetention", "legal-hold": "s3:Get
 /** MinIO's older releases report the quota as `quota`, and newer ones as `size`. */
 const Quota = v.pipe(v.string(), v.parseJson(), v.object({ quota: v.optional(v.number()), size: v.optional(v.number()) }));
 
-/** Limit on consecutive pages with nothing new. S3 returns empty pages while it skips delete markers. */
-const IDLE_PAGES_MAX = 10_000;
 const S3_ETAG = /^[0-9a-f]{32}(-\d+)?$/i;
+
+const CONVERTED = { hint: "the service, or a proxy before it, may compress, unpack or convert objects. Turn that off" };
+
+/** A complete answer whose content differs from what was listed. */
+class OtherContent extends TransientError {
+  constructor(code: ErrorCode, message: string, details: Details) {
+    super(code, message, details, WRONG_ANSWER_TRIES_MAX);
+  }
+}
 
 export class RemoteBucket implements SourceBucket {
   readonly address: string;
   readonly #bucket: string;
   readonly #connection: Connection;
+  readonly #lister: Lister;
+  readonly #checksEtags: boolean;
+  /** Whether the ETag of some object has been its MD5. */
+  #hasMatchedMd5 = false;
 
-  constructor(options: ConnectionOptions & { readonly bucket: string }) {
-    this.address = `${options.endpoint.origin}/${options.bucket}`;
+  constructor(options: RemoteBucketOptions, connection = new Connection(options)) {
+    this.address = `${serviceAddress(options.endpoint)}/${options.bucket}`;
     this.#bucket = options.bucket;
-    this.#connection = new Connection(options);
+    this.#connection = connection;
+    this.#lister = new Lister(connection, options.bucket);
+    this.#checksEtags = options.checksEtags ?? true;
   }
 
   get isMinio(): boolean {
@@ -52,39 +81,19 @@ export class RemoteBucket implements SourceBucket {
    * The keys come in any order. It ends only after the page that says that it is the last.
    */
   list(prefix: string, withVersions: boolean, pageMax?: number): AsyncIterable<readonly RemoteObject[]> {
-    return groupByKey(this.#pages(prefix, withVersions ? VERSIONS : OBJECTS, pageMax === undefined ? "" : `max-keys=${pageMax}`));
-  }
-
-  async *#pages(prefix: string, { query, root, parse }: typeof OBJECTS, limit: string): AsyncGenerator<Page> {
-    const asked = new Set<string>();
-    let idlePages = 0;
-    let lastBefore = "";
-    for (let next: string | undefined = ""; next !== undefined; ) {
-      asked.add(next);
-      const path = this.#pathOf("", next, "encoding-type=url", limit, `prefix=${uriEncoded(prefix)}`, query);
-      const page: Page = await this.#connection.retrying(async () => {
-        const parsed = parse(await this.#connection.getXml(path, this.#bucket, [root]), prefix);
-        if (parsed.next !== undefined && asked.has(parsed.next)) throw brokenListing("it goes round in a circle");
-        return parsed;
-      });
-      const last = JSON.stringify(page.objects.at(-1)) ?? lastBefore;
-      idlePages = last === lastBefore ? idlePages + 1 : 0;
-      if (idlePages > IDLE_PAGES_MAX) throw brokenListing(`${IDLE_PAGES_MAX} pages in a row have nothing new`);
-      lastBefore = last;
-      yield page;
-      next = page.next;
-    }
+    return groupByKey(this.#lister.pages({ prefix, withVersions, pageMax }));
   }
 
   /** Undefined: the bucket has no such setting. */
   async setting(name: SettingName): Promise<XmlNode | undefined> {
     try {
       // A service that does not know the setting may list the bucket instead.
-      const found = await this.xml("", [...SETTING_ROOTS[name], OBJECTS.root], name);
-      return found.name === OBJECTS.root ? undefined : found;
+      const found = await this.xml("", [...SETTING_ROOTS[name], LISTING_ROOT], name);
+      return found.name === LISTING_ROOT ? undefined : found;
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
-      throw error;
+      // A mirror takes a service without this setting for one without versions, so a vague refusal is not enough.
+      throw name === "versioning" && !/^(Not|Unsupported)/.test(refusalIn(error).s3Code ?? "") ? error : asLackingSetting(error);
     }
   }
 
@@ -92,10 +101,10 @@ export class RemoteBucket implements SourceBucket {
     try {
       const text = await this.#connection.retrying(() => this.#connection.getText(this.#pathOf("", "policy"), this.#bucket));
       // A service that does not know policies may list the bucket instead.
-      return text.includes(`<${OBJECTS.root}`) && text.trimStart().startsWith("<") ? undefined : text;
+      return text.includes(`<${LISTING_ROOT}`) && text.trimStart().startsWith("<") ? undefined : text;
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
-      throw error;
+      throw asLackingSetting(error);
     }
   }
 
@@ -126,7 +135,7 @@ export class RemoteBucket implements SourceBucket {
     const path = this.#pathOf(key, query);
     try {
       // Unlike a HEAD, a GET tells a missing object from a missing bucket.
-      const answer = await this.#connection.retrying(() => this.#connection.get(path, this.#nameOf(key), "bytes=0-0"));
+      const answer = await this.#connection.retrying(() => this.#connection.get(path, this.#nameOf(key), { range: "bytes=0-0" }));
       answer.destroy();
       return true;
     } catch (error) {
@@ -139,33 +148,74 @@ export class RemoteBucket implements SourceBucket {
 
   /** The headers that a GET of the version returns. Unlike a HEAD, a GET says why it is refused. */
   async headers(object: RemoteObject): Promise<ReadonlyMap<string, string>> {
-    const answer = await this.#connection.retrying(() => this.#get(object, object.sizeBytes > 0 ? "bytes=0-0" : undefined));
+    const answer = await this.#connection.retrying(() =>
+      this.#get(object, { range: object.sizeBytes > 0 ? "bytes=0-0" : undefined }),
+    );
     // Reading the one byte keeps the connection open for the next request.
     if (Number(answer.headers["content-length"]) <= 1) answer.on("error", () => {}).resume();
     else answer.destroy();
     return headersIn(answer);
   }
 
-  /** Passes the object to `work`, and again if that throws a TransientError. */
+  /**
+   * Passes the object to `work`, and again if that throws a TransientError. Some services unpack a gzip object unless the client
+   * accepts gzip, and others compress objects if it does. So after an answer with other content, the next try asks the other way.
+   */
   async read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void> {
+    let acceptsGzip: boolean | undefined;
+    const wrongMd5s = new Set<string>();
     await this.#connection.retrying(async () => {
-      const answer = await this.#get(object);
+      let answer = await this.#get(object, { acceptsGzip });
+      if (acceptsGzip === undefined && looksUnpacked(answer, object)) {
+        answer.destroy();
+        acceptsGzip = true;
+        answer = await this.#get(object, { acceptsGzip });
+      }
       try {
-        const headers = headersIn(answer);
-        const etag = parseEtag(answer.headers.etag) || object.etag;
-        const isReplaced = etag !== object.etag && object.etag !== "";
-        // A proxy's error page may have an ETag too.
-        if (isReplaced && !S3_ETAG.test(etag)) throw wrongAnswer("the answer is not the object that was listed");
-        const sizeBytes = isReplaced ? Number(answer.headers["content-length"] ?? object.sizeBytes) : object.sizeBytes;
-        await work({ headers, etag, body: this.#body(object, answer, sizeBytes) });
+        const opened = this.#open(object, answer, acceptsGzip);
+        await work({ ...opened, wrongMd5: (md5) => this.#wrongMd5(wrongMd5s.add(md5).size === 1) });
+        this.#hasMatchedMd5 ||= looksLikeMd5(opened.etag) && mayEtagBeMd5(opened.headers);
+      } catch (error) {
+        if (error instanceof OtherContent) acceptsGzip = !acceptsGzip;
+        throw error;
       } finally {
         answer.destroy();
       }
     });
   }
 
+  #open(object: RemoteObject, answer: IncomingMessage, acceptsGzip: boolean | undefined): OpenedObject {
+    const served = parseEtag(answer.headers.etag);
+    const etag = served === "" || isSameEtag(served, object.etag) ? object.etag : served;
+    const isReplaced = etag !== object.etag && object.etag !== "";
+    // A proxy's error page may have an ETag too.
+    if (isReplaced && !S3_ETAG.test(etag)) throw wrongAnswer("the answer is not the object that was listed");
+    const sizeBytes = isReplaced ? Number(answer.headers["content-length"] ?? object.sizeBytes) : object.sizeBytes;
+    const body = this.#body(object, answer, sizeBytes, acceptsGzip);
+    return { headers: headersIn(answer), etag, body, mayHaveRandomEtag: !this.#checksEtags };
+  }
+
+  /** Content that arrives the same in each try proves no damage, unless the service is known to use MD5s as ETags. */
+  #wrongMd5(isAlwaysSame: boolean): TransientError {
+    const hint =
+      "if the service computes ETags in another way, set QDFS_CHECK_ETAGS=off. Only sizes are checked then, so first make sure that the content is right";
+    const isKnownService = this.#connection.honorsAcls; // Amazon, Ceph or qdfs
+    if (!isAlwaysSame || this.#hasMatchedMd5 || isKnownService)
+      return new OtherContent("CORRUPT", "the received bytes do not match the ETag", isAlwaysSame ? { hint } : {});
+    return new OtherContent(
+      "NODE_UNREACHABLE",
+      "the ETag of the other service is not the MD5 of the content, so the copy cannot be checked",
+      { hint },
+    );
+  }
+
   /** If the connection is cut after some bytes, another one asks for the rest: a large object might never arrive otherwise. */
-  async *#body(object: RemoteObject, first: IncomingMessage, sizeBytes: number): AsyncGenerator<Uint8Array> {
+  async *#body(
+    object: RemoteObject,
+    first: IncomingMessage,
+    sizeBytes: number,
+    acceptsGzip?: boolean,
+  ): AsyncGenerator<Uint8Array> {
     const { etag } = first.headers;
     let passedBytes = 0;
     for (let answer = first; ; ) {
@@ -173,21 +223,23 @@ export class RemoteBucket implements SourceBucket {
       try {
         for await (const piece of this.#connection.piecesOf(answer)) {
           passedBytes += piece.length;
-          if (passedBytes > sizeBytes) throw wrongAnswer(`more than the listed ${sizeBytes} bytes arrived`, "CORRUPT");
+          if (passedBytes > sizeBytes)
+            throw new OtherContent("NODE_UNREACHABLE", `more than the listed ${sizeBytes} bytes arrived`, CONVERTED);
           yield piece;
         }
         break;
       } catch (error) {
         const canResume = etag !== undefined && passedBytes > startBytes && passedBytes < sizeBytes;
         if (!(error instanceof TransientError) || !canResume) throw error;
-        answer = await this.#connection.retrying(() => this.#get(object, `bytes=${passedBytes}-`));
+        answer = await this.#connection.retrying(() => this.#get(object, { range: `bytes=${passedBytes}-`, acceptsGzip }));
         const rest = `bytes ${passedBytes}-${sizeBytes - 1}/${sizeBytes}`;
         if (answer.headers.etag === etag && answer.headers["content-range"] === rest) continue;
         answer.destroy();
         throw error;
       }
     }
-    if (passedBytes < sizeBytes) throw wrongAnswer(`only ${passedBytes} of ${sizeBytes} bytes arrived`, "NODE_SILENT");
+    if (passedBytes < sizeBytes)
+      throw new OtherContent("NODE_SILENT", `only ${passedBytes} of ${sizeBytes} bytes arrived`, CONVERTED);
   }
 
   /** The tags, encoded as in the header `x-amz-tagging`. */
@@ -223,9 +275,9 @@ export class RemoteBucket implements SourceBucket {
     return this.#connection.retrying(() => this.#connection.getXml(this.#pathOf(key, ...query), this.#nameOf(key), roots));
   }
 
-  #get(object: RemoteObject, range?: string): Promise<IncomingMessage> {
+  #get(object: RemoteObject, options: GetOptions): Promise<IncomingMessage> {
     const { key, versionId } = object;
-    return this.#connection.get(this.#pathOf(key, versionQuery(versionId)), this.#nameOf(key), range, object);
+    return this.#connection.get(this.#pathOf(key, versionQuery(versionId)), this.#nameOf(key), { ...options, listed: object });
   }
 
   #nameOf(key: string): string {
@@ -238,8 +290,22 @@ export class RemoteBucket implements SourceBucket {
   }
 }
 
+/** Google Cloud Storage says what it has stored. Other services give it away by a weak ETag, or by another size. */
+function looksUnpacked({ headers }: IncomingMessage, object: RemoteObject): boolean {
+  if (headers["content-encoding"] !== undefined) return false;
+  if (headers["x-goog-stored-content-encoding"] === "gzip") return true;
+  if (!isSameEtag(parseEtag(headers.etag) || object.etag, object.etag)) return false;
+  const length = headers["content-length"];
+  return length === undefined ? headers.etag?.startsWith("W/") === true : Number(length) !== object.sizeBytes;
+}
+
 function headersIn({ headers }: IncomingMessage): ReadonlyMap<string, string> {
   return new Map(Object.entries(headers).map(([name, value]) => [name, headerText(String(value))]));
+}
+
+/** Services answer a request for a setting that they lack with the status 501 or 400. Callers know only the first. */
+function asLackingSetting(error: unknown): unknown {
+  return isNotUnderstood(error) ? withDetails(error, { status: 501 }) : error;
 }
 
 function isDenied(error: unknown): boolean {

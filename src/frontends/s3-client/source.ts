@@ -16,6 +16,8 @@ export interface OpenedObject {
   readonly isVerified?: boolean;
   /** If the ETag is not the MD5 of the content, that is no damage, and the copy gets an ETag that does not look like one. */
   readonly mayHaveRandomEtag?: boolean;
+  /** Makes the error for content whose MD5 is not its ETag. The default says that the content is damaged. */
+  readonly wrongMd5?: (md5: string) => Error;
   /** The cluster has this content already. The body may then stay unread, so the ETag must be verified and final. */
   readonly prepared?: PreparedPut | undefined;
   /** Lets another run continue an interrupted put of this content. */

@@ -76,7 +76,11 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     NO_PROXY: "domains, addresses and CIDR ranges, separated by commas, that never use the proxy. Neither does localhost",
     NODE_USE_ENV_PROXY: "`1` uses the proxy without trying a direct connection",
     "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE":
-      "the AWS profile that supplies any settings missing from the variables above, and the files that define it",
+      "the [AWS profile](other-services.md#aws-profiles) that supplies any settings missing from the variables above, and the files that define it",
+    "AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT AWS_USE_DUALSTACK_ENDPOINT":
+      "qdfs warns if they make the AWS CLI [choose another destination](other-services.md#where-qdfs-differs-from-the-aws-cli)",
+    QDFS_CHECK_ETAGS:
+      "`off` lets imports and mirrors copy objects whose ETag [only looks like an MD5](other-services.md#how-services-differ)",
   },
   Traces: {
     "OTEL_EXPORTER_OTLP_ENDPOINT OTEL_EXPORTER_OTLP_TRACES_ENDPOINT":

@@ -1,7 +1,7 @@
 /** Runs the operations of the bench against an S3 service. Paths are keys, and the endpoints take turns as the nodes. */
 import { AssertionFailed, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { brokenListing, parseObjectsPage } from "../../frontends/s3-client/listing.ts";
+import { brokenListing, MARKER, parseObjectsPage } from "../../frontends/s3-client/listing.ts";
 import type { Precondition } from "../check/history.ts";
 import { failureOfResponse, type RemoteService } from "../s3/remote-service.ts";
 import { documentOf, type S3Request, type S3Response, s3CodeOf } from "../s3/service.ts";
@@ -68,7 +68,8 @@ export class S3Target implements BenchTarget {
       const { objects, next } = parseObjectsPage(page, prefix);
       for (const { key } of objects) each(key, 0);
       if (next === undefined) return true;
-      query = { ...first, ...Object.fromEntries(new URLSearchParams(next)) };
+      const { "list-type": _, ...version1 } = first;
+      query = { ...(next.startsWith(MARKER) ? version1 : first), ...Object.fromEntries(new URLSearchParams(next)) };
     }
     throw brokenListing("it does not end");
   }

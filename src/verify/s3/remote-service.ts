@@ -43,7 +43,7 @@ export class RemoteService implements S3Service {
 
   constructor(options: RemoteServiceOptions) {
     assert(options.prefix.endsWith("/"), "a run has a prefix of its own");
-    this.endpoints = options.endpoints.map(({ origin }) => origin);
+    this.endpoints = options.endpoints.map(({ href }) => href.replace(/\/$/, ""));
     this.bucket = options.bucket;
     this.prefix = options.prefix;
     this.#options = options;

@@ -23,7 +23,8 @@ export class ImportCommand extends WriteCommand {
       into TARGET. With BUCKET/2025, all objects with that prefix are copied, such as 2025/a and 2025.txt.
 
       The credentials for the other service are taken from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and
-      its region from AWS_REGION. Without them, the profile in ~/.aws is used.
+      its region from AWS_REGION. Without them, the profile in ~/.aws is used, also for the endpoint and the addressing style
+      (see docs/reference/other-services.md).
 
       If the source bucket has versioning, it is enabled for the bucket of TARGET, too, and the versions are copied in their
       order, with their locks. Lifecycle rules are copied last, unless the bucket has its own.

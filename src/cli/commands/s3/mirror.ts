@@ -76,7 +76,7 @@ class MirrorRunCommand extends ClientCommand {
     ]);
     const options = { ...parseFollowFlags(this.every, this.maxDelete, this.keep), accepts: this.accept };
     const runtime = await quietRuntime();
-    const service = await openService(this.url, this, runtime);
+    const service = await openService(this.url, this, runtime, output);
     if (service.bucket === undefined && this.bucket !== undefined)
       throw new QdfsError("BAD_USAGE", "BUCKET needs a URL that names one bucket");
     const bucket = service.bucket && parseBucket(this.bucket ?? service.bucket);
@@ -161,7 +161,7 @@ class MirrorVerifyCommand extends ClientCommand {
     const runtime = await quietRuntime();
     return await this.withClient(async (client) => {
       const mirrors = await mirrorsOf(client);
-      const service = await openService((await requireStatus(mirrors, bucket)).source, this, runtime);
+      const service = await openService((await requireStatus(mirrors, bucket)).source, this, runtime, output);
       const parts = {
         client,
         runtime,

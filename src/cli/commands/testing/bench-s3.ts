@@ -1,10 +1,10 @@
 /** Connects `qdfs bench --s3` to its service, and removes the run's objects however the run ends. */
 import { Exit, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { oneLine } from "../../../core/base/text.ts";
+import { locateBucket } from "../../../frontends/s3-client/locate-bucket.ts";
 import { RemoteService } from "../../../verify/s3/remote-service.ts";
 import type { Output } from "../../output/output.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
-import { locateBucket } from "../../transfers/import-bucket.ts";
 
 const ENDPOINTS_MAX = 64;
 export const REQUEST_TIMEOUT_MS = 30_000;
@@ -23,7 +23,8 @@ interface ServiceFlags {
 export async function openService(url: string, flags: ServiceFlags, runPrefix?: string): Promise<RemoteService> {
   const [first, ...others] = flags.endpointUrl?.flatMap((list) => list.split(",").map((text) => text.trim())) ?? [];
   if (others.length >= ENDPOINTS_MAX) throw new QdfsError("BAD_USAGE", `--endpoint-url takes at most ${ENDPOINTS_MAX} endpoints`);
-  const locate = (endpointUrl: string | undefined) => locateBucket(url, { endpointUrl, profile: flags.profile });
+  const locate = (endpointUrl: string | undefined) =>
+    locateBucket(url, { endpointUrl, profile: flags.profile }, { env: process.env });
   const { endpoint, prefix: given, ...access } = await locate(first);
   const endpoints = [endpoint, ...(await Promise.all(others.map(locate))).map((other) => other.endpoint)];
   if (new Set(endpoints.map(String)).size < endpoints.length)

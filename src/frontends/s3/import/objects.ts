@@ -9,6 +9,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { storedVersions } from "../../buckets/versions.ts";
 import { wrongAnswer } from "../../s3-client/connection.ts";
+import { looksLikeMd5, mayEtagBeMd5 } from "../../s3-client/etag.ts";
 import type { RemoteObject } from "../../s3-client/listing.ts";
 import type { OpenedObject, SourceBucket } from "../../s3-client/source.ts";
 import { ORIGINS, originHeaders, parseOrigins, TAGGING, UPLOAD } from "../../s3-protocol/attributes.ts";
@@ -113,16 +114,10 @@ export async function taggingAndLock(
   return found;
 }
 
-/** Whether the ETag can be an MD5: true without encryption and with SSE-S3, false with SSE-KMS and SSE-C. */
-function isEtagMd5(headers: OpenedObject["headers"]): boolean {
-  const encryption = headers.get("x-amz-server-side-encryption") ?? "AES256";
-  return encryption === "AES256" && !headers.has("x-amz-server-side-encryption-customer-algorithm");
-}
-
 async function store(
   client: Client,
   path: Path,
-  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag, prepared, resumeKey }: OpenedObject,
+  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag, wrongMd5, prepared, resumeKey }: OpenedObject,
   added: Readonly<Record<string, string>>,
   origin: RemoteObject | undefined,
   options: ObjectPutOptions,
@@ -130,9 +125,9 @@ async function store(
   const { headers: kept = {}, ...attributes } = importedAttributes(headers);
   const md5 = isVerified && !mayHaveRandomEtag ? undefined : createHash("md5");
   const checkedEtag = (digest: string): string => {
-    const isRight = !/^[0-9a-f]{32}$/i.test(etag) || digest === etag.toLowerCase();
-    if (!isRight && !mayHaveRandomEtag && isEtagMd5(headers))
-      throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
+    const isRight = !looksLikeMd5(etag) || digest === etag.toLowerCase();
+    if (!isRight && !mayHaveRandomEtag && mayEtagBeMd5(headers))
+      throw wrongMd5?.(digest) ?? wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
     return isRight ? etag || digest : inOnePart(etag);
   };
   const written = (): FileVersion["headers"] => {

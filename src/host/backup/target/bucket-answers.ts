@@ -14,8 +14,19 @@ export function requireFromService(headers: IncomingHttpHeaders, what: string): 
   if (!isOfS3 && /^text\/|json|xml/i.test(headers["content-type"] ?? "")) throw notFromService(what);
 }
 
+/** A backup stores no file with an encoding, so such an answer would pass for a damaged file. @throws TransientError */
+export function requireUncompressed(headers: IncomingHttpHeaders, what: string): void {
+  const [encoding] = /\b(gzip|br|deflate|zstd)\b/i.exec(headers["content-encoding"] ?? "") ?? [];
+  if (encoding !== undefined)
+    throw wrongAnswer(
+      `${what}: the service or a proxy compresses its answers with ${encoding} without being asked; turn that off`,
+    );
+}
+
 function notFromService(what: string): TransientError {
-  return wrongAnswer(`${what}: this answer is not from an S3 service; check the address, and any proxy in between`);
+  return wrongAnswer(
+    `${what}: this answer is not from an S3 service; check the address, and any proxy in between. If the endpoint has a path, give it in --endpoint-url`,
+  );
 }
 
 /** Gives a refusal the meaning that it has for a backup. Any other error is returned as it is. */

@@ -2,19 +2,17 @@
 import { createHash } from "node:crypto";
 import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
-import type { BucketUrl } from "../../../frontends/s3-client/bucket-url.ts";
+import { serviceAddress } from "../../../frontends/s3-client/bucket-url.ts";
 import {
   Connection,
-  type ConnectionOptions,
+  documentIn,
   refusalIn,
   refusalOf,
   TransientError,
   wrongAnswer,
 } from "../../../frontends/s3-client/connection.ts";
-import { RemoteBucket } from "../../../frontends/s3-client/remote-bucket.ts";
-import { parseXml, type XmlNode } from "../../../frontends/s3-protocol/parse-xml.ts";
-import { S3Error } from "../../../frontends/s3-protocol/s3-error.ts";
-import { explained, partIn, readPart, requireFromService } from "./bucket-answers.ts";
+import { RemoteBucket, type RemoteBucketOptions } from "../../../frontends/s3-client/remote-bucket.ts";
+import { explained, partIn, readPart, requireFromService, requireUncompressed } from "./bucket-answers.ts";
 import { readRules, type SeenHeaders } from "./bucket-rules.ts";
 import {
   assertDeletable,
@@ -46,24 +44,40 @@ export class BucketTarget implements Target {
   readonly #remote: RemoteBucket;
   readonly #seen: SeenHeaders = { versionId: false, deleteMarker: false, expiryDate: false };
 
-  constructor(options: BucketUrl & ConnectionOptions) {
+  constructor(options: RemoteBucketOptions & { readonly prefix: string }) {
     this.bucket = options.bucket;
     this.prefix = options.prefix.replace(/[^/]$/, "$&/");
-    this.address = options.endpoint.origin + this.#pathOf("").slice(0, -1);
+    this.address = serviceAddress(options.endpoint) + this.#pathOf("").slice(0, -1);
     this.#region = options.region;
-    this.#connection = new Connection(options);
-    this.#remote = new RemoteBucket(options);
+    this.#connection = new Connection({ ...options, prefix: this.prefix });
+    this.#remote = new RemoteBucket(options, this.#connection);
   }
 
   async create(): Promise<void> {
     try {
-      for await (const _ of this.list("")) break;
+      await this.#listOne();
     } catch (error) {
       if (refusalIn(error).s3Code !== "NoSuchBucket") throw error;
-      const location = `<LocationConstraint>${this.#region}</LocationConstraint>`;
-      const body = this.#region === "us-east-1" ? "" : `<CreateBucketConfiguration>${location}</CreateBucketConfiguration>`;
-      await this.#change("PUT", `/${uriEncoded(this.bucket)}`, this.address, Buffer.from(body));
+      await this.#createBucket(this.#region === "us-east-1" ? undefined : this.#region);
     }
+  }
+
+  async #createBucket(region: string | undefined): Promise<void> {
+    const location = `<CreateBucketConfiguration><LocationConstraint>${region}</LocationConstraint></CreateBucketConfiguration>`;
+    try {
+      await this.#change("PUT", `/${uriEncoded(this.bucket)}`, this.address, Buffer.from(region === undefined ? "" : location));
+    } catch (error) {
+      const { s3Code } = refusalIn(error);
+      // At some services, the region of the signature is not the name of a location. The endpoint then decides.
+      if (s3Code === "InvalidLocationConstraint" && region !== undefined) return await this.#createBucket(undefined);
+      if (s3Code !== "BucketAlreadyOwnedByYou" && s3Code !== "BucketAlreadyExists") throw error;
+      // An earlier try may have succeeded. Some services do not say who owns the bucket, so a listing must show that.
+      await this.#listOne().catch(() => Promise.reject(error));
+    }
+  }
+
+  async #listOne(): Promise<void> {
+    for await (const _ of this.list("")) break;
   }
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
@@ -112,10 +126,11 @@ export class BucketTarget implements Target {
 
   async #getOnce(name: string, what: string, range: ByteRange | undefined): Promise<Buffer> {
     const header = range && `bytes=${range.offset}-${range.offset + range.length - 1}`;
-    const answer = await this.#connection.get(this.#pathOf(name), what, header);
+    const answer = await this.#connection.get(this.#pathOf(name), what, { range: header });
     answer.on("error", () => {}); // reading the body throws it
     try {
       requireFromService(answer.headers, what);
+      requireUncompressed(answer.headers, what);
       const sent = partIn(answer, what, range) ?? { offset: 0, length: await this.#listedSize(name) };
       if (sent.length <= FILE_BYTES_MAX) return await readPart(this.#connection.piecesOf(answer), what, sent, range);
       if ((await this.#listedSize(name)) <= FILE_BYTES_MAX) throw wrongAnswer(`${what}: the answer is larger than the file`);
@@ -161,14 +176,5 @@ export class BucketTarget implements Target {
 
   #pathOf(name: string): string {
     return `/${uriEncoded(this.bucket)}/${uriEncoded(this.prefix + name, "/")}`;
-  }
-}
-
-function documentIn(body: Buffer): XmlNode | undefined {
-  try {
-    return parseXml(body.toString());
-  } catch (error) {
-    if (error instanceof S3Error) return undefined;
-    throw error;
   }
 }

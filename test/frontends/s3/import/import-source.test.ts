@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { importedAttributes } from "../../../../src/frontends/s3/import/attributes.ts";
 import { loadAwsProfile } from "../../../../src/frontends/s3-client/aws-profile.ts";
-import { parseBucketUrl } from "../../../../src/frontends/s3-client/bucket-url.ts";
+import { parseBucketUrl, serviceAddress } from "../../../../src/frontends/s3-client/bucket-url.ts";
 import { Connection } from "../../../../src/frontends/s3-client/connection.ts";
 import { LONG } from "../../../support/long.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
@@ -27,9 +27,13 @@ test.each([
   ["s3://old:9000/photos", USUAL, "https://old:9000 photos "],
   ["s3://usual/photos", USUAL, "https://usual photos "],
   ["s3://minio/photos", {}, "https://minio photos "],
+  ["s3://photos/a", { chosenEndpoint: "https://old/storage/v1/" }, "https://old//storage/v1/ photos a"],
+  ["https://old//storage/v1//photos/a//b", {}, "https://old//storage/v1/ photos a//b"],
+  ["https://old//storage/v1/", { mayLackBucket: true }, "https://old//storage/v1/  "],
+  ["https://old/storage/v1//photos", { usualEndpoint: "https://old/storage/v1" }, "https://old storage v1//photos"],
 ])("%s with %j is %s", async (text, context, meant) => {
   const { endpoint, bucket, prefix } = await parse(text, context);
-  expect(`${endpoint.origin} ${bucket} ${prefix}`).toBe(meant);
+  expect(`${serviceAddress(endpoint)} ${bucket} ${prefix}`).toBe(meant);
 });
 
 test.each([
@@ -37,6 +41,8 @@ test.each([
   ["http://old:9000/", {}, "not the URL of a bucket"],
   ["http://key:sec/ret@old/photos", {}, "http://…@old/photos"],
   ["http://key:secret@old/photos", {}, "http://…@old/photos is not"],
+  ["http://old//photos", {}, "not the URL of a bucket"],
+  ["s3://photos", { chosenEndpoint: "http://old/a?b" }, "not an endpoint"],
   ["http://old/photos/a?b", {}, "%3F"],
   ["http://old/photos/100%", {}, "%25"],
   ["http://old/photos", CHOSEN, "s3://BUCKET"],

@@ -1,0 +1,112 @@
+/** Which service a profile selects. Only the comparison with the AWS CLI sends requests, and only to its own services. */
+import { expect, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { loadAwsProfile } from "../../../src/frontends/s3-client/aws-profile.ts";
+import { serviceAddress } from "../../../src/frontends/s3-client/bucket-url.ts";
+import { locateBucket } from "../../../src/frontends/s3-client/locate-bucket.ts";
+import { LONG } from "../../support/long.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { rentedService } from "./rented-service.ts";
+
+const temporaryDir = temporaryDirs();
+const keysOf = (id = "key") => `aws_access_key_id = ${id}\naws_secret_access_key = secret\n`;
+const AMAZON_KEYS = `[default]\n${keysOf(`AKIA${"A".repeat(16)}`)}`;
+const SERVICES = "services = mine\n[services mine]\nsts =\n  endpoint_url = http://sts\ns3 =\n  endpoint_url = http://new\n";
+const AMAZON = "https://s3.us-east-1.amazonaws.com";
+
+function environment({ config = "", credentials = `[default]\n${keysOf()}`, env = {} }) {
+  const HOME = temporaryDir();
+  mkdirSync(join(HOME, ".aws"));
+  writeFileSync(join(HOME, ".aws/config"), `[default]\n${config}`);
+  writeFileSync(join(HOME, ".aws/credentials"), credentials);
+  return { HOME, ...env };
+}
+
+async function locate({ url = "s3://photos", flags = {}, ...files }) {
+  const warnings = [];
+  const options = {
+    env: environment(files),
+    onWarning: (text) => warnings.push(text),
+    isKnownHost: async (name) => name === "minio",
+  };
+  const found = await locateBucket(url, flags, options);
+  return { ...found, place: `${serviceAddress(found.endpoint)} ${found.region}`, warnings };
+}
+
+test.each([
+  ["a services section", { config: `region = auto\n${SERVICES}` }, "http://new auto"],
+  ["a services section, with a key that is not Amazon's", { config: SERVICES }, "http://new us-east-1"],
+  ["an endpoint beside the keys", { credentials: `[default]\n${keysOf()}endpoint_url = http://new\n` }, "http://new us-east-1"],
+  ["an endpoint with a path", { config: "endpoint_url = http://new/storage/v1/s3\n" }, "http://new//storage/v1/s3/ us-east-1"],
+  ["a variable before the profile", { config: SERVICES, env: { AWS_ENDPOINT_URL: "http://env" } }, "http://env us-east-1"],
+  ["the flag before all", { config: SERVICES, flags: { endpointUrl: "http://flag" } }, "http://flag us-east-1"],
+  ["a whole URL", { config: SERVICES, url: "http://host/photos" }, "http://host us-east-1"],
+  ["Amazon", { config: "region = eu-west-1\n", credentials: AMAZON_KEYS }, "https://s3.eu-west-1.amazonaws.com eu-west-1"],
+  [
+    "the plugin for endpoints",
+    { config: "s3 =\n  endpoint_url = http://new\n[plugins]\nendpoint = awscli_plugin_endpoint\n" },
+    "http://new us-east-1",
+  ],
+  [
+    "AWS_DEFAULT_PROFILE",
+    { config: "[profile b]\nendpoint_url = http://new\n", credentials: `[b]\n${keysOf()}`, env: { AWS_DEFAULT_PROFILE: "b" } },
+    "http://new us-east-1",
+  ],
+])("%s is followed without a warning", async (_, given, place) => {
+  expect(await locate(given)).toMatchObject({ place, warnings: [] });
+});
+
+test.each([
+  [{ config: `endpoint_url = http://old\n${SERVICES}` }, "http://old", "would use http://new, but qdfs uses http://old"],
+  [{ config: SERVICES, credentials: AMAZON_KEYS }, AMAZON, "would use http://new"],
+  [{ config: "s3 =\n  endpoint_url = http://old\n" }, "http://old", `would use ${AMAZON}`],
+  [{ config: "endpoint_url = http://new\nsts =\n  endpoint_url = http://old\n" }, "http://old", "would use http://new"],
+  [{ config: "endpoint_url = http://old\nignore_configured_endpoint_urls = True\n" }, "http://old", `would use ${AMAZON}`],
+  [{ config: "use_fips_endpoint = true\n" }, AMAZON, "would use https://s3-fips.us-east-1"],
+  [{ config: SERVICES, url: "s3://minio/photos" }, "https://minio", "if minio is a bucket"],
+  [{ config: "[profile b]\nendpoint_url = http://new\n", env: { AWS_DEFAULT_PROFILE: "b" } }, AMAZON, 'the profile "b"'],
+  [
+    { credentials: "[default]\nregion = x\n", env: { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" } },
+    AMAZON,
+    "the region x",
+  ],
+  [{ config: "services = lost\n" }, AMAZON, "[services lost]"],
+  [{ config: "s3 =\n  addressing_style = host\n" }, AMAZON, '"host" is ignored'],
+])("%j keeps the destination of release 0.9.0, with a warning", async (given, endpoint, warning) => {
+  expect(await locate(given)).toMatchObject({ place: `${endpoint} us-east-1`, warnings: [expect.stringContaining(warning)] });
+});
+
+test("the addressing style counts only below s3, and QDFS_CHECK_ETAGS is on or off", async () => {
+  const styleIn = async (config) => (await locate({ config })).addressingStyle;
+  expect(await styleIn("s3 =\r\n\tmax_queue_size = 1\r\n\r\n\taddressing_style = virtual\r\n")).toBe("virtual");
+  expect(await styleIn("s3 =\naddressing_style = virtual\n")).toBeUndefined();
+  expect(await styleIn("s3 =\n  addressing_style = auto\n")).toBeUndefined();
+  const checks = async (QDFS_CHECK_ETAGS) => (await locate({ env: { QDFS_CHECK_ETAGS } })).checksEtags;
+  expect([await checks(""), await checks("Off")]).toEqual([true, false]);
+  await expect(checks("maybe")).rejects.toThrow("on or off");
+});
+
+test
+  .if(LONG && Bun.which("aws") !== null)
+  .each([
+    (a, b) => ({ config: `endpoint_url = ${a}\n${SERVICES.replace("http://new", b)}` }),
+    (a, b) => ({ config: `endpoint_url = ${b}\ns3 =\n  endpoint_url = ${a}\n` }),
+    (a, b) => ({ config: `endpoint_url = ${a}\n`, credentials: `[default]\n${keysOf()}endpoint_url = ${b}\n` }),
+    (a, b) => ({ config: SERVICES.replace("http://new", a), env: { AWS_ENDPOINT_URL: b } }),
+  ])(
+  "the AWS CLI uses the endpoint that qdfs attributes to it (%#)",
+  async (filesFor) => {
+    using a = await rentedService();
+    using b = await rentedService();
+    const env = environment(filesFor(a.origin, b.origin));
+    const files = {
+      AWS_CONFIG_FILE: join(env.HOME, ".aws/config"),
+      AWS_SHARED_CREDENTIALS_FILE: join(env.HOME, ".aws/credentials"),
+    };
+    const own = { ...env, ...files, HOME: process.env.HOME, PATH: process.env.PATH, AWS_EC2_METADATA_DISABLED: "true" };
+    await Bun.$`aws s3api list-objects-v2 --bucket safe`.env(own).quiet();
+    expect([a.asked, b.asked, loadAwsProfile(env).cli.endpointUrl]).toEqual([[], ["GET localhost/safe"], b.origin]);
+  },
+  60_000,
+);
