@@ -23,8 +23,9 @@ let store: SqliteNodeStore;
 afterEach(() => store.close());
 
 function open(): void {
-  // With this clock, flushes take no time. On a slow disk, the checkpoint that `fill` waits for would come later.
   store = SqliteNodeStore.open(file, "disk", { youngMax: 4096, nowMs: () => 0 });
+  // After slow flushes, the checkpoint that `fill` waits for would come later. The store times them with the real clock.
+  Object.defineProperty(store, "flushMs", { value: 0 });
 }
 
 /** Leaves a closed database whose files are in `paths`, except for /young. */
