@@ -5,7 +5,9 @@ import { fileOf, isInternalName } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany } from "../base/units.ts";
 import { newestBackup, targetWords } from "../cluster/health/backup-status.ts";
+import { ONLY_SALVAGE_HELPS } from "../cluster/map/salvage.ts";
 import { hasOnlyCopies } from "../cluster/map/standing.ts";
+import type { Alarm } from "../wire/messages.ts";
 import { lastResortHints } from "./disk-advice.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
@@ -14,8 +16,9 @@ const SCRUB = "qdfs scrub --until-done   # first, to find all damage; then follo
 
 /** The salvage of a damaged database that has the only copies of lost records. Empty if there is no such database. */
 export function salvageHints({ map, status, files }: Observations): readonly string[] {
-  if (!files?.missing?.length) return [];
-  const damaged = status?.raised.flatMap(({ node, alarm }) => (alarm.kind === "damaged-database" ? node : [])) ?? [];
+  const hasLostRecords = ({ kind, words }: Alarm): boolean =>
+    kind === "damaged-database" && Boolean(files?.missing?.length || words.some((text) => text.endsWith(ONLY_SALVAGE_HELPS)));
+  const damaged = status?.raised.flatMap(({ node, alarm }) => (hasLostRecords(alarm) ? node : [])) ?? [];
   const remark = "rescues the intact records, and names what is lost";
   return damaged.flatMap((node) => (hasOnlyCopies(map, node) ? lastResortHints(map, node, damaged, remark) : []));
 }

@@ -15,7 +15,7 @@ import { QuorumSelector } from "./asking.ts";
 import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
 import { mayBeErased } from "./erased.ts";
 import { newestIn } from "./newest.ts";
-import { fullCode, reaches, readNeed, Tally, type Vote, writeNeed } from "./quorum.ts";
+import { diskCode, fullCode, reaches, readNeed, Tally, type Vote, writeNeed } from "./quorum.ts";
 
 /** How the proposer reaches the replicas. Calls reject as Session.call does. */
 export interface Replicas {
@@ -141,7 +141,7 @@ class Preparing {
       this.#result.reject(error);
       return;
     }
-    this.#tally.no(node, messageOf(error), fullCode(error));
+    this.#tally.no(node, messageOf(error), diskCode(error));
     if (this.#tally.vote() === "lost") this.#giveUp();
     else {
       this.#asking.askNext();
@@ -321,7 +321,7 @@ class Proposing {
     if (!(error instanceof QdfsError)) throw error;
     if (detailsOf(error, "STORAGE_FULL").hasReserve && !accept.useReserve) this.#refusedForRoom.push({ node, accept });
     this.#isUnclear ||= !isDefinite(error.code);
-    this.#refused(node, messageOf(error), fullCode(error));
+    this.#refused(node, messageOf(error), diskCode(error));
   }
 
   #refused(node: NodeNumber, cause: string, code?: ErrorCode): void {

@@ -50,6 +50,16 @@ export function fullCode(error: unknown): ErrorCode | undefined {
   return codeOf(error) === "STORAGE_FULL" ? "STORAGE_FULL" : undefined;
 }
 
+/** As `fullCode`, but damage is reported too, because trying again does not help then. */
+export function diskCode(error: unknown): ErrorCode | undefined {
+  const code = codeOf(error);
+  return isDamageCode(code) ? code : fullCode(error);
+}
+
+function isDamageCode(code: ErrorCode | undefined): boolean {
+  return code === "CORRUPT" || code === "DATA_DIR_UNUSABLE";
+}
+
 export class Tally {
   readonly #sets: readonly ReplicaSet[];
   readonly #need: QuorumRule;
@@ -57,8 +67,8 @@ export class Tally {
   readonly #no = new Map<NodeNumber, string>();
   /** The nodes in `#no` that answered ACCESS_DENIED. */
   readonly #denying = new Set<NodeNumber>();
-  /** Whether a node has answered that its disk is damaged. */
-  #hasDamage = false;
+  /** The nodes that have answered that their disks are damaged. */
+  #damaged: Set<NodeNumber> | undefined;
   /** The nodes in `#no` whose disks are full. */
   readonly #full = new Set<NodeNumber>();
   /** The node in `#no` that was never asked. */
@@ -80,7 +90,7 @@ export class Tally {
     this.#no.set(node, cause);
     if (code === "ACCESS_DENIED") this.#denying.add(node);
     if (code === "STORAGE_FULL") this.#full.add(node);
-    if (code === "CORRUPT" || code === "DATA_DIR_UNUSABLE") this.#hasDamage = true;
+    if (isDamageCode(code)) this.#damaged = (this.#damaged ?? new Set<NodeNumber>()).add(node);
   }
 
   /** Counts a node that is not asked as a no. It is not blamed for a lost vote. */
@@ -159,11 +169,12 @@ export class Tally {
     }
     const { need, of, got, causes } = worst ?? { need: 0, of: 0, got: 0, causes: [] };
     const counts = `${what} needs ${need} of ${of}, got ${got} (${causes.join("; ")})`;
-    const details = { need, of, got, causes, ...(this.#hasDamage && { hasDamage: true }) };
+    const details = { need, of, got, causes, ...(this.#damaged && { hasDamage: true }) };
     const full = this.#fullNodes()
       .toSorted((a, b) => a - b)
       .map(nodeName);
-    if (full.length === 0) return new QdfsError("QUORUM_UNAVAILABLE", counts, details);
+    const damage = this.#damaged ? `data on ${[...this.#damaged].map(nodeName).join(", ")} is damaged or unreadable: ` : "";
+    if (full.length === 0) return new QdfsError("QUORUM_UNAVAILABLE", damage + counts, details);
     const which = full.length === 1 ? `the disk of ${full[0]} is full` : `the disks of ${full.join(", ")} are full`;
     return new QdfsError("STORAGE_FULL", `${which}: ${counts}`, { ...details, full });
   }

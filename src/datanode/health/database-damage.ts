@@ -2,6 +2,7 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { ONLY_SALVAGE_HELPS, SALVAGE_STEP } from "../../core/cluster/map/salvage.ts";
 import { hasOnlyCopies } from "../../core/cluster/map/standing.ts";
 import { DAMAGED_PARTS, type Damage, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
 import type { ClusterMap } from "../../core/wire/messages.ts";
@@ -31,8 +32,7 @@ export function updateDamageAlarm(store: NodeStore, alarms: Alarms, map: Cluster
 function wayOut(part: DamagedPart, known: readonly Damage[], map: ClusterMap, self: NodeNumber): string {
   if (!hasOnlyCopies(map, self))
     return `Other DataNodes have its data. If this alarm stays after \`qdfs scrub\`, \`qdfs doctor\` says how to replace ${nodeName(self)}`;
-  const salvage = "stop the server, and run `qdfs salvage DIR`";
-  if (known.some(({ hidesFiles }) => hidesFiles)) return `To repair the database, ${salvage}`;
+  if (known.some(({ hidesFiles }) => hidesFiles)) return ONLY_SALVAGE_HELPS;
   if (part === "records") return "`qdfs doctor` names the files, and the command that restores them";
-  return `If this alarm stays after \`qdfs scrub\`, ${salvage}`;
+  return `If this alarm stays after \`qdfs scrub\`, ${SALVAGE_STEP}`;
 }

@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { once } from "../../../src/core/base/bytes.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
+import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
@@ -32,8 +33,8 @@ async function start(shape = {}) {
       const upload = `${++orphanCount}`.padStart(16, "0");
       return until(cluster.member(1).node.chunks.putChunk(`${upload}-0`, `/gone${upload}`, once(bytes), checksumOf(bytes)));
     },
-    damage: (part: string, node = 1) =>
-      spyOn(cluster.disk(node).store, "damage").mockReturnValue([{ part, why: "a bad sector" }]),
+    damage: (part: string, node = 1, hidesFiles = false) =>
+      spyOn(cluster.disk(node).store, "damage").mockReturnValue([{ part, why: "a bad sector", hidesFiles }]),
     purge: () => until(client.purge("/", EVERYTHING)),
     rounds: async () => {
       await run("chunk-collector");
@@ -222,6 +223,14 @@ test.each([
     expect(await alarms()).toEqual([expect.stringMatching(way)]);
   }
   expect(await alarms()).toEqual([]);
+});
+
+test.each([true, false])("the doctor's first step is that of the alarm. Records are lost: %p", async (hidesFiles) => {
+  const { cluster, client, damage, until } = await start();
+  using _ = damage("records", 1, hidesFiles);
+  cluster.runtime.advance(5_000);
+  const { examples, fix } = diagnose(await until(client.examine(0, 1))).find(({ kind }) => kind === "damaged-database");
+  expect([examples[0].includes("qdfs salvage"), fix[0].startsWith("qdfs salvage")]).toEqual([hidesFiles, hidesFiles]);
 });
 
 test("a released chunk stays if the index hides the row of a copy", async () => {

@@ -148,3 +148,15 @@ test("a commit that meets damage is refused, and the DataNode goes on", async ()
   mock.restore();
   await expectRecovery();
 });
+
+test.each(["read", "put", "remove"] as const)("the error of a %s that meets damage begins with that cause", async (method) => {
+  const { cluster, client } = await start("one copy");
+  spyOn(cluster.member(1).store, "register").mockImplementation(() => {
+    throw knownDamage();
+  });
+  const request = method === "put" ? client.put("/g", someBytes(10)) : client[method]("/g");
+  await expect(cluster.until(request)).rejects.toMatchObject({
+    message: expect.stringMatching(/^data on dn-1 is damaged or unreadable: /),
+    details: { hasDamage: true },
+  });
+});

@@ -105,7 +105,8 @@ function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError
   const words = example === undefined ? "" : `, for example ${formatFinding(example)}`;
   return new QdfsError("CORRUPT", `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}`, {
     ...withOldNames({ node, unrepaired: count }),
-    hint: "`qdfs doctor` names the next step",
+    // A finding in the database already ends with this step.
+    ...(example?.what !== "database" && { hint: "`qdfs doctor` names the next step" }),
   });
 }
 

@@ -9,6 +9,10 @@ export const IF_DATA_IS_LOST = `If all disks of some data are permanently lost, 
 /** For a request that has failed on damaged data. Trying again would not help. */
 export const IF_DAMAGED = "`qdfs doctor` says how to repair the damage";
 
+export const SALVAGE_STEP = "stop the server, and run `qdfs salvage DIR`";
+/** Ends the alarm of a DataNode that has the only copies, if neither a scrub nor a restore can repair its database. */
+export const ONLY_SALVAGE_HELPS = `To repair the database, ${SALVAGE_STEP}`;
+
 /** The DataNodes of all replica sets that are completely down. It is empty if no DataNode is left from which to salvage. */
 function lastReplicasDown(map: ClusterMap): readonly NodeNumber[] {
   const down = new Set(map.nodes.filter(({ state }) => state === NodeState.DOWN).map(({ number }) => number));
