@@ -137,7 +137,9 @@ test.if(LONG && canLosePower)("a disk with a read error is copied whole, while a
 
   rmSync(join(store.home, "d1"), { recursive: true });
   const commands = block(PAGE, "failing-disk").replace("/data1", failing).replaceAll("/mnt/new", join(store.home, "d1"));
-  expect(await store.run(commands)).toContain("node.db has bad sectors");
+  const copied = await store.run(commands);
+  expect(copied).toMatch(/dd: error reading .*node\.db/);
+  expect(copied).not.toContain("FAILED");
   const sector = badOffset - (badOffset % 4096);
   expect(readFileSync(store.databaseOn("d1")).equals(database.fill(0, sector, sector + 4096))).toBe(true);
   expect(statSync(store.databaseOn("d1")).mode).toBe(statSync(join(failing, "dn1/node.db")).mode);
