@@ -4,6 +4,7 @@
  * random numbers, and open sockets and files only through them.
  */
 
+import type { Rest } from "./base/concurrency/rest.ts";
 import type { QdfsError } from "./base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
 import type { JournalStore } from "./base/journal.ts";
@@ -94,6 +95,8 @@ export interface Runtime {
   readonly log: Log;
   /** Undefined: nobody wants traces. Then they cost nothing. */
   readonly tracer?: Tracer | undefined;
+  /** Undefined: this process never rests. */
+  readonly rest?: Rest | undefined;
 }
 
 /** The Lamport counter of this process. Every batch carries it, and the receiver continues from the higher one. */
@@ -152,8 +155,8 @@ export interface Session {
    * peer's disk, `timeoutMs` counts from the peer's last sign of life, within SLOW_DISK_GRACE_MS.
    */
   call(configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
-  /** Sends a hint with the next batch, or alone after HINT_DELAY_MS. One way, may be lost. */
-  hint(chosen: Chosen): void;
+  /** Sends a hint with the next batch, or alone after HINT_DELAY_MS; an urgent one in this turn. One way, may be lost. */
+  hint(chosen: Chosen, isUrgent?: boolean): void;
   /** Pending calls fail with NODE_SILENT. */
   close(): void;
 }

@@ -86,6 +86,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.repairs = repairs;
     this.workers = this.#parts.workers;
     maps.watch((map, before) => {
+      this.#use("a new map");
       given.onMap?.(map);
       given.supernodes.know(knownSuperNodes(given.store));
       this.#replicasChanged(map, before);
@@ -150,6 +151,10 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     return this.#parts.maps.adopt(map);
   }
 
+  #use(why: string): void {
+    this.#given.runtime.rest?.use(why);
+  }
+
   /** Reacts to a newly adopted cluster map in which partitions may have other replicas. */
   #replicasChanged(map: ClusterMap, before: ClusterMap): void {
     if (map.partitions.every(({ number }, partition) => number === before.partitions[partition]?.number)) return;
@@ -185,6 +190,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   async follow({ clusterId, generation, life, supernode, lives, dryRun, storeLevel }: FollowRequest): Promise<FollowReply> {
     const { clusterId: own } = this.#parts.maps.map;
     if (clusterId !== own) throw new QdfsError("WRONG_CLUSTER", `this DataNode belongs to cluster ${own}, not ${clusterId}`);
+    this.#use("a SuperNode has started");
     checkFollow({ generation, life, supernode }, this.#parts.maps.generation);
     const map = await this.#parts.maps.follow({ generation, incarnation: life, supernode }, lives, dryRun, storeLevel);
     this.#given.supernodes.know(knownSuperNodes(this.#given.store));
@@ -218,16 +224,19 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   scrub(request: ScrubRequest): Promise<ScrubReport> {
+    if (request.start) this.#use("a command");
     return this.#parts.maintenance.scrub(request);
   }
 
   repair(request: RepairRequest): Promise<RepairReply> {
+    this.#use("a command");
     return this.#parts.maintenance.repair(request);
   }
 
   confirmRestore(_request: ConfirmRestoreRequest, caller?: Caller): Promise<ConfirmRestoreReply> {
     if (caller?.grant?.prefixes.includes("/") === false)
       return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm a restore"));
+    this.#use("a command");
     return this.#parts.unconfirmedRestore.confirm();
   }
 
@@ -255,12 +264,14 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   purge(request: PurgeRequest): Promise<PurgeReply> {
+    this.#use("a command");
     return this.#parts.garbage.purges.answer(request);
   }
 
   confirmClock({ timeMs }: ConfirmClockRequest, caller?: Caller): Promise<ConfirmClockReply> {
     if (caller?.grant?.prefixes.includes("/") === false)
       return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm the clock"));
+    this.#use("a command");
     return this.#parts.clockCheck.confirm(timeMs);
   }
 

@@ -53,6 +53,7 @@ import type { ChangeLog } from "./replica/change-log.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { Stripes } from "./stripes/stripes.ts";
+import { noteRequest } from "./waking.ts";
 
 const LEAPS_PERIOD_MS = 1_000;
 
@@ -145,6 +146,8 @@ export class Dispatcher {
 
   #received(request: Request, reply: Reply, caller: Caller): void {
     const answer = this.operations.timed(request, reply, caller);
+    const { rest } = this.#parts.runtime;
+    if (rest !== undefined) noteRequest(rest, request, caller);
     if (caller.node === 0 && (request.read || request.mutate)) this.#parts.clientLoad.count();
     const problem = validateBallot(request, caller);
     if (problem !== undefined) answer(failureAnswer(problem));

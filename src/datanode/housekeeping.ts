@@ -29,8 +29,8 @@ import type { Stripes } from "./stripes/stripes.ts";
 
 /** How often an idle DataNode checks its peers' change logs for writes that it has missed. */
 export const CATCH_UP_EVERY_MS = 60_000;
-/** How often a busy DataNode checks for missed writes. After an outage, it re-examines at most the changes of this period. */
-const CATCH_UP_BUSY_EVERY_MS = 300_000;
+/** The same for a busy or a resting DataNode. After an outage, it re-examines at most the changes of this period. */
+const CATCH_UP_RARELY_MS = 300_000;
 /** How often a DataNode does its housekeeping: free space, checkpoints, peers that returned. */
 export const HOUSEKEEPING_MS = 500;
 
@@ -65,6 +65,7 @@ export class Housekeeping {
   readonly #forecast: SpaceForecast;
   readonly #lostMarks: LostMarks;
   #isStoringHeard = false;
+  #wasShrinking = false;
   #lastMs = 0;
   #lastCatchUpMs = 0;
   #freeBytes: number;
@@ -133,7 +134,7 @@ export class Housekeeping {
     workers.maintenance.observe(`${store.sequence} ${followed} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
     const nowMs = runtime.clock.monotonicMs();
     // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
-    const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;
+    const wasStalled = nowMs - this.#lastMs - (runtime.rest?.excusedMs(this.#lastMs, HOUSEKEEPING_MS) ?? 0) > 4 * HOUSEKEEPING_MS;
     this.#lastMs = nowMs;
     this.#checkDisk();
     if (this.#parts.witness.isStoreDue && !this.#isStoringHeard) void this.storeHeard();
@@ -150,7 +151,10 @@ export class Housekeeping {
     const { store, files, replica, repairs, alarms, audit } = this.#parts;
     this.#freeBytes = files.freeBytes();
     this.fileSystem = files.fileSystem?.();
-    store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
+    const isShrinking = store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
+    // This work advances by one step in each round, so a rest would slow it down.
+    if ((isShrinking && this.#wasShrinking) || store.isRepairing) this.#parts.runtime.rest?.use("the database needs work");
+    this.#wasShrinking = isShrinking;
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
@@ -181,8 +185,10 @@ export class Housekeeping {
 
   /** Fetches missed writes periodically from all peers, and at once from each peer that has become reachable again. */
   #watchPeers(wasStalled: boolean, nowMs: number): void {
-    const { maps, peers, repairs, load } = this.#parts;
-    const everyMs = load.perSec() < QUIET_OPERATIONS_PER_SEC ? CATCH_UP_EVERY_MS : CATCH_UP_BUSY_EVERY_MS;
+    const { maps, peers, repairs, load, runtime } = this.#parts;
+    // Changes of files end a rest, so one catch-up during it finds all that were missed.
+    const isRare = load.perSec() >= QUIET_OPERATIONS_PER_SEC || runtime.rest?.hasRestedSince(this.#lastCatchUpMs);
+    const everyMs = isRare ? CATCH_UP_RARELY_MS : CATCH_UP_EVERY_MS;
     if (wasStalled || nowMs - this.#lastCatchUpMs > everyMs) void this.catchUp();
     const isAdaptive = maps.map.policy.name === ADAPTIVE;
     for (const { number } of maps.map.nodes) {
@@ -190,6 +196,7 @@ export class Housekeeping {
       const { state } = peers.session(number);
       const before = this.#peerStates.get(number);
       const connects = state !== "ready" && state !== "silent";
+      if (state !== "ready") runtime.rest?.use("a peer does not answer");
       if (connects || isAdaptive) void peers.probe(number, HOUSEKEEPING_MS); // reconnects, and measures
       const isBack = before !== undefined && before !== "ready";
       if (state === "ready" && isBack) {

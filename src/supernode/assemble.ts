@@ -113,6 +113,7 @@ export function assemble(parts: SuperNodeParts, time: ReportedTime, leader: () =
   });
 
   known.onChange(() => {
+    runtime.rest?.use("a new map");
     parts.onMap?.(known.map);
     lists.followMap();
   });

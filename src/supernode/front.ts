@@ -8,6 +8,7 @@ import { type AuditLog, pageOf } from "../core/access/audit-log.ts";
 import { CONTROL_CALLS, isForLeader, runAudited } from "../core/access/control-calls.ts";
 import { writesInBucket } from "../core/access/table.ts";
 import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess } from "../core/access/visible.ts";
+import type { Rest } from "../core/base/concurrency/rest.ts";
 import type { DetailsOf } from "../core/base/error-details.ts";
 import { codeOf, QdfsError } from "../core/base/errors.ts";
 import type { Path } from "../core/base/ids.ts";
@@ -34,9 +35,24 @@ export type SuperNodeCalls = Handlers<ServedCall> & {
   /** @throws QdfsError SUPERSEDED: no leader answers; or the leader's error */
   passOn(request: ForwardRequest): Promise<ForwardReply>;
   metrics(): string;
+  /** Returns a promise if the reports of the DataNodes still date from a rest (P71). */
+  untilAwake?(): Promise<void> | undefined;
   /** @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE */
   requireNotReplaced(): void;
 };
+
+/** Servers and gateways repeat these calls all the time, so they do not end a rest (P71). */
+const REPEATED_CALLS: ReadonlySet<ServedCall> = new Set([
+  "heartbeat",
+  "lead",
+  "vote",
+  "confirmMap",
+  "watch",
+  "getMap",
+  "signingKeys",
+]);
+/** Health checks, metrics and webhooks make these calls now and then. A resting SuperNode answers them as fast as ever. */
+const QUERIES: ReadonlySet<ServedCall> = new Set(["list", "names", "usage", "status", "history", "events"]);
 
 /** The maximum number of DataNode addresses remembered during startup. Further DataNodes are found through the map. */
 const CALLERS_MAX = 1_000;
@@ -70,6 +86,7 @@ export interface FrontParts {
   readonly gate?: ForwardGate | undefined;
   readonly lastSeen?: LastSeenAccounts | undefined;
   readonly gatewayPorts?: GatewayPorts | undefined;
+  readonly rest?: Rest | undefined;
 }
 
 export class SuperNodeFront {
@@ -80,6 +97,7 @@ export class SuperNodeFront {
   readonly #audit: AuditLog | undefined;
   readonly #lastSeen: LastSeenAccounts | undefined;
   readonly #gatewayPorts: GatewayPorts | undefined;
+  readonly #rest: Rest | undefined;
   #superNode: SuperNodeCalls | undefined;
   /** HOST:PORT of DataNodes that tried to join. */
   readonly callers = new Set<string>();
@@ -107,7 +125,8 @@ export class SuperNodeFront {
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
-  constructor(log: Log, { diskId, launch, audit, gate, lastSeen, gatewayPorts }: FrontParts = {}) {
+  constructor(log: Log, { diskId, launch, audit, gate, lastSeen, gatewayPorts, rest }: FrontParts = {}) {
+    this.#rest = rest;
     this.#diskId = diskId;
     this.#launch = launch;
     this.#gate = gate;
@@ -137,7 +156,16 @@ export class SuperNodeFront {
     return isHandledHere ? this.#handle(name, request, caller) : this.#passOn(name, request, caller);
   }
 
+  /** Returns whether the call ends a rest. */
+  #noteUse(name: ServedCall): boolean {
+    if (QUERIES.has(name)) this.#rest?.noteQuery();
+    if (QUERIES.has(name) || REPEATED_CALLS.has(name)) return false;
+    this.#rest?.use(name);
+    return true;
+  }
+
   async #passOn<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    this.#noteUse(name);
     try {
       return await forwardCall(name, request, caller, (call) => this.#served().passOn(call));
     } catch (error) {
@@ -158,6 +186,8 @@ export class SuperNodeFront {
   }
 
   async #carryOut<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    const waking = this.#noteUse(name) && name !== "join" && isForLeader(name, request) && this.#superNode?.untilAwake?.();
+    if (waking) await waking;
     const filter: Filters[Name] = this.#filters[name];
     const pass = (): Promise<AnswerOf<Name>> => {
       const superNode: Handlers<ServedCall> = this.#served();

@@ -13,6 +13,7 @@ import { Workers } from "../core/workers/workers.ts";
 import type { AssembledSuperNode, SuperNodeParts } from "./assemble.ts";
 import { Accounts, enrolledAs } from "./membership/accounts.ts";
 import { Admission } from "./membership/admission.ts";
+import { ClusterRest } from "./membership/cluster-rest.ts";
 import { JoinChecks } from "./membership/join-checks.ts";
 import { MapInForce } from "./membership/map-in-force.ts";
 import { Membership, requireCluster } from "./membership/membership.ts";
@@ -51,6 +52,9 @@ export class Leader {
   readonly #quorumController: QuorumController;
   readonly #changes = new ChangeAges();
   readonly #snapshot: SnapshotAge;
+  readonly #rest: ClusterRest;
+  /** Whether the cluster has rested since this SuperNode last checked that it was not replaced. */
+  #hasRested = false;
 
   constructor(given: SuperNodeParts, shared: AssembledSuperNode, leadership: Leadership) {
     const { runtime, control, catalogue, dialer, sign, expect = 0, isEncrypted = false, clusterKey, onFatal } = given;
@@ -91,6 +95,12 @@ export class Leader {
       tellAll,
     });
     this.#snapshot = new SnapshotAge(runtime.log);
+    this.#rest = new ClusterRest({
+      runtime,
+      nodes,
+      liveness: (node) => membership.liveness(node),
+      standbysWantRest: () => peers.others().every(({ number }) => peers.isUp(number) && peers.lastReply(number)?.wantsRest),
+    });
 
     const workers = new Workers({ runtime, onFatal });
     this.workers = workers;
@@ -114,7 +124,11 @@ export class Leader {
   }
 
   start(): void {
-    this.membership.start();
+    this.#rest.start();
+    this.membership.start(() => {
+      this.#rest.review();
+      this.#hasRested ||= this.#given.runtime.rest?.isResting === true;
+    });
     this.#rebalancer.start();
     this.leaving.start();
     this.#quorumController.start();
@@ -125,6 +139,7 @@ export class Leader {
    * Stops the leader's components. Pending map changes fail with `error`, which is undefined when the process is shutting down.
    */
   stop(error?: QdfsError): void {
+    this.#rest.stop();
     this.workers.stop();
     this.liveQuorum.stop();
     this.membership.stop();
@@ -134,6 +149,11 @@ export class Leader {
   /** Sends the map to all servers that are up, so that a change takes effect at once. */
   async tellAll(): Promise<void> {
     await Promise.all([this.#shared.nodes.tell([...upIn(this.maps.map)]), this.#leadership.untilMembersHaveMap()]);
+  }
+
+  /** See ClusterRest.untilAwake. */
+  untilAwake(): Promise<void> | undefined {
+    return this.#rest.untilAwake();
   }
 
   lastHeartbeat(node: NodeNumber): HeartbeatRequest | undefined {
@@ -162,27 +182,34 @@ export class Leader {
     const newest = this.membership.liveness(number)?.heartbeat;
     if (newest && isOutdatedBy(request, newest))
       return { map: null, loads: this.membership.loads(), newestSerial: newest.serial };
-    this.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number });
+    this.#rest.heard(request);
+    this.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number }, this.#given.runtime.rest);
     this.#shared.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
     const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));
     this.monitoring.heard(request, this.maps.map);
     this.liveStorage.heard(request);
     if (this.#shared.nodes.haveReportedTime) this.accounts.markExpired().catch(this.#given.onFatal);
-    return this.#rebalancer.isRequested ? { ...reply, movesRequested: true } : reply;
+    return { ...reply, restMs: this.#rest.consent(number), ...(this.#rebalancer.isRequested && { movesRequested: true }) };
   }
 
   /**
    * Before it refuses a DataNode, makes sure that this SuperNode was not replaced. Otherwise it might lack members, or
    * their present addresses.
    */
-  async #unlessReplaced<T>(answer: () => T | Promise<T>): Promise<T> {
+  async #unlessReplaced<T extends { readonly map: ClusterMap | null }>(answer: () => T | Promise<T>): Promise<T> {
     // This process was stalled. If it was replaced meanwhile, its map would cut the DataNode off from the others.
     if (this.membership.wasStalled) {
       await this.#requireNotReplaced();
       this.membership.endStall();
     }
     try {
-      return await answer();
+      const reply = await answer();
+      // A resting leader does not notice a stall between two ticks, so it assumes one before it hands out a map again (P71).
+      if (reply.map !== null && this.#hasRested) {
+        await this.#requireNotReplaced();
+        this.#hasRested = false;
+      }
+      return reply;
     } catch (error) {
       if (codeOf(error) === "NOT_ALLOWED" || codeOf(error) === "DISK_REFUSED") await this.#requireNotReplaced();
       throw error;

@@ -220,6 +220,7 @@ export class SuperNode implements SuperNodeCalls {
   #standBy(error: QdfsError): void {
     if (this.#stopped) return;
     if (this.#leader !== undefined) this.#given.runtime.log.info(error.message);
+    this.#given.runtime.rest?.use("this SuperNode leads no more");
     this.#leader?.stop(error);
     this.#leader = undefined;
   }
@@ -252,6 +253,10 @@ export class SuperNode implements SuperNodeCalls {
    */
   requireNotReplaced(): void {
     this.#parts.generationGuard.check();
+  }
+
+  untilAwake(): Promise<void> | undefined {
+    return this.#leader?.untilAwake();
   }
 
   async getMap(): Promise<MapReply> {

@@ -14,3 +14,12 @@ test.each([1, 2])("a file that was written just before a crash is later readable
   expect(await cluster.until(client.stat("/a"))).toMatchObject({ version: { version: 1 } });
   expect(cluster.fatal).toEqual([]);
 });
+
+test.each([1, 2])("a file is readable without dn-%d of two, even if that fails as soon as the put is answered", async (lost) => {
+  const cluster = new MemoryCluster({ nodes: 2, partitions: 4, n: 2, w: 2, r: 1 });
+  const client = await cluster.client();
+  await cluster.until(client.put("/a", Uint8Array.of(1)));
+  cluster.crash(lost);
+  cluster.runtime.advance(10);
+  expect(await cluster.until(client.stat("/a"))).toMatchObject({ version: { version: 1 } });
+});

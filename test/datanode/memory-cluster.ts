@@ -52,6 +52,7 @@ export class MemoryCluster {
       changingMax: 64,
       chunkSizeBytes: 4096,
       partitions: 64,
+      restAfterMs: Number.POSITIVE_INFINITY, // most tests expect the routines of a cluster that is in use
       ...quorum,
       inlineLimitBytes: 1024,
       repairedBy,

@@ -7,6 +7,7 @@ import { VERSION } from "../../core/base/version.ts";
 import type { Cancel, Runtime, Tracer } from "../../core/ports.ts";
 import { traffic } from "./traffic.ts";
 
+const SAMPLE_MS = 250;
 const startedSec = Date.now() / 1_000 - process.uptime();
 
 /** Measures event loop delay. A server does nearly all its work in one thread, so blocking that thread delays all requests. */
@@ -21,13 +22,15 @@ export class EventLoopWatch {
   }
 
   #arm(): void {
-    const { clock, timers } = this.#runtime;
-    const delayMs = untilNextTickMs(clock.monotonicMs());
+    const { clock, timers, rest } = this.#runtime;
+    const delayMs = untilNextTickMs(clock.monotonicMs(), SAMPLE_MS);
     const dueMs = clock.monotonicMs() + delayMs;
-    this.#cancel = timers.after(delayMs, () => {
+    const sample = (): void => {
       this.#delays.observe(Math.max(0, clock.monotonicMs() - dueMs));
       this.#arm();
-    });
+    };
+    // A resting process is late on purpose, and delays no request.
+    this.#cancel = rest?.postpone(SAMPLE_MS, () => this.#arm()) ?? timers.after(delayMs, sample);
   }
 
   stop(): void {
@@ -35,8 +38,12 @@ export class EventLoopWatch {
   }
 
   metrics(): string {
-    const help = "Event loop lag: how late a scheduled task ran, sampled four times a second.";
-    return durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]);
+    const help = "Event loop lag: how late a scheduled task ran, sampled four times a second unless the process rests.";
+    const resting = Number(this.#runtime.rest?.isResting ?? false);
+    return (
+      durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]) +
+      metric("qdfs_resting", "1 while the process rests because nobody uses it, and otherwise 0.", [["", resting]])
+    );
   }
 }
 

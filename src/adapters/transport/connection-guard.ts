@@ -17,6 +17,8 @@ const SCARCE_MAX = 16_384;
 const URGENT_FACTOR = 2;
 /** The runtime does not report closed connections, so they are looked for whenever this many more have authenticated. */
 const PRUNE_EVERY = 16_384;
+/** A resting process checks at this interval until descriptors become scarce, unless it may have fewer than this many. */
+const RESTING = { everyMs: 1_000, limitMin: 16_384 };
 
 export class ConnectionGuard {
   readonly #runtime: Runtime;
@@ -55,7 +57,9 @@ export class ConnectionGuard {
   }
 
   #arm(limit: number): void {
-    this.#cancel = this.#runtime.timers.after(untilNextTickMs(this.#runtime.clock.monotonicMs()), () => {
+    const { clock, timers, rest } = this.#runtime;
+    const isRare = rest?.isResting && limit >= RESTING.limitMin;
+    this.#cancel = timers.after(isRare ? rest.untilNextMs(RESTING.everyMs) : untilNextTickMs(clock.monotonicMs()), () => {
       try {
         this.#check(limit);
         this.#arm(limit);
@@ -76,6 +80,7 @@ export class ConnectionGuard {
     for (const key of proved) if (!this.#seen.has(key)) proved.delete(key);
     this.#pruneAt = proved.size + PRUNE_EVERY;
     if (used < scarce) return;
+    this.#runtime.rest?.use("file descriptors are scarce");
     const isOverdue = (key: string): boolean =>
       !proved.has(key) && !this.#spared.has(key) && (older.has(key) || used >= URGENT_FACTOR * scarce);
     const overdue = accepted.filter((connection) => isOverdue(keyOf(connection)));

@@ -5,7 +5,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   Network: `address console-address host port http-port s3-port console-port no-s3 no-console advertise advertise-http region
     domain trusted-proxy`,
   Cluster: `supernode supernode-file join machine nodes supernodes gateways quorum expect zone host-id weight weights
-    restart-nodes replace-after rebalance-rate adaptive-calm adaptive-dwell`,
+    restart-nodes replace-after rebalance-rate adaptive-calm adaptive-dwell no-rest`,
   Storage: `data volumes temp existing bucket provision capacity storage drop-copies-after direct-shards accept-risk stripes-speed
     scrub-period tombstone-grace orphan-age keep-versions keep-for auto-purge keep-free cache cache-size`,
   Security: `s3-access-key-file s3-secret-key-file cluster-secret-file secrets-file secure insecure recovery-key

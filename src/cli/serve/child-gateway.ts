@@ -8,7 +8,7 @@ import { serveS3 } from "../../frontends/s3/serve.ts";
 import { trustAuthoritiesIn } from "../../host/local/authorities.ts";
 import { takeSignals } from "../process/signals.ts";
 import { DROPPED, GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
-import { type LogFlags, serverRuntime } from "./server-runtime.ts";
+import { type RuntimeFlags, serverRuntime } from "./server-runtime.ts";
 import { ORPHAN_DRAIN_MS } from "./serving.ts";
 
 /** How long to wait for the sum of all metrics. It includes the time for which the first gateway waits for the others. */
@@ -16,7 +16,7 @@ const METRICS_MS = 5_000;
 const ENROL_MS = 10_000;
 
 /** Serves until SIGTERM, or until the parent process ends. @throws QdfsError as serveS3 */
-export async function serveAsChild(flags: LogFlags): Promise<Exit> {
+export async function serveAsChild(flags: RuntimeFlags): Promise<Exit> {
   const started = Promise.withResolvers<Start>();
   const stopped = Promise.withResolvers<void>();
   /** The news that came before the gateway could hear them. */

@@ -15,7 +15,7 @@ import { asFlags } from "../parsing/arguments.ts";
 import type { GroupOptions } from "./gateway-group.ts";
 import { providersInFile } from "./oidc-file.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
-import type { LogFlags } from "./server-runtime.ts";
+import type { RuntimeFlags } from "./server-runtime.ts";
 import { ServiceCommand } from "./service-command.ts";
 
 export abstract class GatewayCommand extends ServiceCommand {
@@ -102,9 +102,13 @@ export function gatewaySettingsOf({
 }
 
 /** How `count` gateways run. The further ones get as much memory as this process, and log through its output. */
-export function groupOptionsOf(count: number, { quiet, verbose, logFormat }: LogFlags, output: Output): GroupOptions {
+export function groupOptionsOf(count: number, { quiet, verbose, logFormat, noRest }: RuntimeFlags, output: Output): GroupOptions {
   const memory = processMemoryBytes()?.toString();
-  return { count, flags: asFlags({ quiet, verbose, logFormat, memory }), say: (text, server) => output.notice(text, server) };
+  return {
+    count,
+    flags: asFlags({ quiet, verbose, logFormat, noRest, memory }),
+    say: (text, server) => output.notice(text, server),
+  };
 }
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */

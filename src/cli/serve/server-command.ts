@@ -5,6 +5,7 @@ import { isIPv6 } from "node:net";
 import { join, resolve } from "node:path";
 import { Option } from "clipanion";
 import type { FoundingSecrets } from "../../core/access/founding.ts";
+import { routinePause } from "../../core/base/concurrency/rest.ts";
 import { type Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
@@ -18,6 +19,7 @@ import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { memoryOption } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
+import { processRest } from "../process/process-rest.ts";
 import { awaitHosts, awaitMount, hasRunIn } from "./late-boot.ts";
 import { withPortOwner } from "./other-servers.ts";
 import { ServedPage } from "./served-page.ts";
@@ -199,8 +201,11 @@ async function failOnceGone(path: string): Promise<never> {
   const { directoryRemoved, watchRemoval } = await import("../../adapters/storage/files/removed-directory.ts");
   const isRemoved = watchRemoval(path);
   const isLocal = (await import("../../adapters/storage/files/volume.ts")).volumeOf(path).kind === "local";
-  while (!isUnmounted() && !isRemoved())
-    await Bun.sleep(isLocal ? DISK_WATCH_MS : REMOTE_DISK_WATCH_MS - (Date.now() % REMOTE_DISK_WATCH_MS));
+  const runtime = { timers: (await import("../../adapters/runtime/runtime.ts")).realTimers, rest: processRest() };
+  while (!isUnmounted() && !isRemoved()) {
+    if (isLocal) await routinePause(runtime, DISK_WATCH_MS);
+    else await Bun.sleep(REMOTE_DISK_WATCH_MS - (Date.now() % REMOTE_DISK_WATCH_MS));
+  }
   if (!isUnmounted()) throw directoryRemoved(path);
   throw new QdfsError("DATA_DIR_UNUSABLE", `the disk of ${path} was unmounted`, { path });
 }

@@ -22,6 +22,9 @@ export abstract class ServiceCommand extends QdfsCommand {
   readonly healthFile = Option.String("--health-file", {
     description: "FILE write this server's health check URL to this file, where `qdfs health` finds it",
   });
+  readonly noRest = Option.Boolean("--no-rest", false, {
+    description: "keep the full rate of heartbeats and checks while nobody uses the cluster, which costs more CPU time",
+  });
   override readonly logFormat = logFormatOption();
 
   override async execute(): Promise<Exit> {

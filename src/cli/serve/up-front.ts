@@ -16,13 +16,13 @@ import type { Output } from "../output/output.ts";
 import { type GatewayFlags, gatewaySettingsOf, groupOptionsOf } from "./gateway-command.ts";
 import { distinctProviders } from "./oidc-file.ts";
 import { givenKey, minioKey } from "./s3-access.ts";
-import type { LogFlags } from "./server-runtime.ts";
+import type { RuntimeFlags } from "./server-runtime.ts";
 import type { S3Access } from "./serving.ts";
 import type { MirrorFlags } from "./up-mirror.ts";
 import { applyProvisionFile, type ProvisionFile } from "./up-provision.ts";
 import { serveUpS3, type UpS3Options } from "./up-s3.ts";
 
-export interface FrontFlags extends GatewayFlags, LogFlags {
+export interface FrontFlags extends GatewayFlags, RuntimeFlags {
   readonly host: string | undefined;
   readonly bucket: readonly string[];
   readonly provision?: string | undefined;
@@ -57,7 +57,7 @@ export interface WantedFront {
   readonly provision?: ProvisionFile | undefined;
   readonly s3Port: Port;
   readonly gateways: number;
-  readonly log: LogFlags;
+  readonly log: RuntimeFlags;
   readonly page: { readonly host: string; readonly port: Port; readonly endpoint?: string | undefined } | undefined;
 }
 

@@ -15,7 +15,7 @@ import { quorumFor } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import type { Output } from "../output/output.ts";
 import { requireWritable } from "./secrets-file.ts";
-import type { LogFlags } from "./server-runtime.ts";
+import type { RuntimeFlags } from "./server-runtime.ts";
 import { NOT_FOR_CHILDREN } from "./service-command.ts";
 import type { StartupHooks } from "./startup-hooks.ts";
 import type { ChildArguments, SupervisorFlags } from "./supervisor-flags.ts";
@@ -47,7 +47,7 @@ export interface UpOptions {
   readonly backup: UpBackup | undefined;
   readonly secretsFile: string | undefined;
   readonly hooks: StartupHooks | undefined;
-  readonly log: LogFlags;
+  readonly log: RuntimeFlags;
   /** These are shown when the servers start. */
   readonly notices: readonly string[];
 }

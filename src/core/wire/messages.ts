@@ -604,6 +604,8 @@ export interface Sequence {
   readonly about?: NodeNumber;
   /** the answer also reports the receiver's clock (P59) */
   readonly clock?: boolean;
+  /** the leader has ended the cluster's rest (P71) */
+  readonly wakes?: boolean;
 }
 
 /** Another node found the file missing, outdated or damaged at the receiver, which checks and repairs its copy. */
@@ -1081,6 +1083,8 @@ export interface ChangeBatch {
   readonly health?: NodeHealth | null;
   /** the cluster time (P59) */
   readonly timeMs?: number;
+  /** for how long a resting DataNode has held the request (P71) */
+  readonly heldMs?: number;
 }
 
 export type Noted = Readonly<Record<never, never>>;
@@ -2020,6 +2024,8 @@ export interface HeartbeatRequest {
   readonly version: string;
   /** the current incarnation of its disk (P33) */
   readonly run: string;
+  /** nobody has used it for a while (P71) */
+  readonly wantsRest?: boolean;
   /** counts the heartbeats of this incarnation, from 1; 0: an older release */
   readonly serial?: number;
   /** the commit count of its disk (P34) */
@@ -2165,6 +2171,8 @@ export interface HeartbeatReply {
   readonly loads: readonly NodeLoad[];
   /** set if the heartbeat was ignored, because one with this serial had arrived before */
   readonly newestSerial?: number;
+  /** the cluster rests, so the next heartbeat may take this long (P71) */
+  readonly restMs?: number;
   /** the current rebalancing follows from a command, so it may cause automatic purging */
   readonly movesRequested?: boolean;
 }
@@ -2844,6 +2852,8 @@ export interface VoteRequest {
   readonly sender: Sender;
   /** absent: only answer whether you would promise */
   readonly term: Term | null;
+  /** the sender has ended its rest, and so does the receiver (P71) */
+  readonly wakes?: boolean;
 }
 
 /** The leader's heartbeat. It is sent to all members twice a second, and whenever the map changes. */
@@ -2854,6 +2864,8 @@ export interface LeadRequest {
   readonly proposed?: ClusterMap | null;
   /** sent if the member may lack it */
   readonly inForce?: ClusterMap | null;
+  /** the cluster rests, so the next heartbeat may take this long (P71) */
+  readonly restMs?: number;
   /** the sender leads no more */
   readonly resigning?: boolean;
   /** These events replace the member's own, starting at the first one's serial number. */
@@ -2889,6 +2901,8 @@ export interface VoteReply {
   readonly lastSeen?: LastSeen | null;
   /** its alarms about itself, as text */
   readonly alarms?: readonly string[];
+  /** nobody has used it for a while (P71) */
+  readonly wantsRest?: boolean;
 }
 
 /** Asks the leader for its map, once a majority has confirmed that it still leads (P25). */

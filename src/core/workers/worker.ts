@@ -10,7 +10,8 @@
  * timing is part of the protocol.
  */
 
-import { nextRunMs, Pauses } from "../base/concurrency/sleep.ts";
+import { routine } from "../base/concurrency/rest.ts";
+import { Pauses } from "../base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf } from "../base/errors.ts";
 import { isKnownDamage } from "../datanode-ports.ts";
 import type { Cancel, Runtime } from "../ports.ts";
@@ -88,10 +89,13 @@ export class Worker {
 
   // -------------------------------------------------------------------------------------------------------- scheduling
 
-  /** Schedules the first step of a periodic worker, at most one interval from now. */
+  /** Schedules the first step of a periodic worker, at most one interval from now, or one period of rest. */
   start(): void {
     const { intervalMs } = this.#options;
-    if (intervalMs !== undefined) this.schedule(nextRunMs(this.runtime.timers, intervalMs()));
+    if (intervalMs === undefined) return;
+    const delayMs = intervalMs();
+    this.#unschedule();
+    if (!this.#isStopped) this.#cancelScheduled = routine(this.runtime, delayMs, () => this.wake());
   }
 
   /** Begins a step now, or as soon as the current step has ended. */
@@ -137,6 +141,7 @@ export class Worker {
   /** Begins no more steps, cancels the worker's timers and ends its pauses. */
   stop(): void {
     this.#isStopped = true;
+    this.#unschedule();
     for (const cancel of this.#timers) cancel();
     this.#timers.clear();
     this.#pauses.end();

@@ -98,9 +98,14 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return this.#arriving.has(chunk);
   }
 
+  #countTransfer(): void {
+    this.transfers += 1;
+    this.#parts.runtime.rest?.use("a chunk is transferred");
+  }
+
   /** Call this before a chunk is stored, as a copy or as a writer's stripe. */
   expect(wanted: OwnedChunk): Promise<void> {
-    this.transfers += 1;
+    this.#countTransfer();
     this.#onArrival(wanted);
     return this.stays(wanted);
   }
@@ -182,7 +187,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     this.#checks.requireNoReadError(chunk);
     const [row] = this.held(chunk);
     if (row === undefined) return undefined;
-    this.transfers += 1;
+    this.#countTransfer();
     const { files, holders, store, stripeRecords } = this.#parts;
     const opened: Omit<OpenedChunk, "blob"> = {
       owners: [row.owner],

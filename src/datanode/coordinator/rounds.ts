@@ -212,7 +212,10 @@ export class Rounds {
     const round = { path, configuration, ballot, next, replicas, onReserveUse };
     const proposed = await propose(round, value, this.#peers.within(trace), onAccept, folding, this.#runtime.timers);
     this.proposals[proposed.kind] += 1;
-    if (proposed.kind === "chosen") for (const node of replicas) this.#peers.hint(node, { path, ballot });
+    // With W = N, nothing can be settled once a replica has failed, so the others can serve only what they know to be chosen.
+    // They are therefore told before the client is.
+    const isUrgent = configuration.sets.some(({ nodes, w }) => w === nodes.length);
+    if (proposed.kind === "chosen") for (const node of replicas) this.#peers.hint(node, { path, ballot }, isUrgent);
     return proposed;
   }
 

@@ -90,9 +90,9 @@ export class Peers {
     };
   }
 
-  hint(node: NodeNumber, chosen: Chosen): void {
+  hint(node: NodeNumber, chosen: Chosen, isUrgent = false): void {
     if (node === this.self) this.#own.chosen(chosen);
-    else this.session(node).hint(chosen);
+    else this.session(node).hint(chosen, isUrgent);
   }
 
   /** Whether the node is known not to answer now: it refuses connections, or requests have gone unanswered for too long. */

@@ -73,6 +73,8 @@ const COMPARE_BYTES_PER_SEC = 32 * MIB;
 /** Pause between two comparisons with all peers, and before an interrupted comparison continues. */
 export const COMPARE_PAUSE_MS = 30_000;
 const COMPARE_RETRY_MS = 5_000;
+/** While the cluster rests, a comparison with all peers begins at most this often. */
+const COMPARE_RESTING_MS = 300_000;
 /** Damaged items that are compared again ahead of their turn. The alarms of further ones end with a whole comparison. */
 const RECHECKED_MAX = 64;
 /** How many failed repairs are retried ahead of their turn, and how often. The others wait for the next whole comparison. */
@@ -132,6 +134,8 @@ export class AntiEntropy {
   readonly worker: Worker;
   /** Whether a comparison of the last round failed, so that the next round begins sooner. */
   #wasInterrupted = false;
+  /** When the last round began, monotonic. */
+  #beganMs = Number.NEGATIVE_INFINITY;
   /** The unfinished round: the maintenance run in which it began, and the peers that it has dealt with. */
   #current: { readonly day: number; readonly peers: Set<NodeNumber> } | undefined;
   /** The last maintenance run, and the count of compared names at which its work is done. */
@@ -211,6 +215,13 @@ export class AntiEntropy {
     return isIdle && this.findings.compared >= this.#maintenance.doneAt;
   }
 
+  /** Whether a whole round has run recently during the present rest of the cluster, in which no file changes (P71). */
+  #hasComparedAtRest(): boolean {
+    const { clock, rest } = this.#runtime;
+    if (this.#current !== undefined || this.#wasInterrupted || !rest?.hasRestedSince(this.#beganMs)) return false;
+    return clock.monotonicMs() - this.#beganMs < COMPARE_RESTING_MS;
+  }
+
   /** Runs the quick comparisons that are due. */
   async #compareUrgent(): Promise<void> {
     const { clock } = this.#runtime;
@@ -258,8 +269,11 @@ export class AntiEntropy {
   }
 
   async #round(): Promise<void> {
-    if (this.#mayRest()) return await this.#compareUrgent();
-    if (this.#current === undefined) this.#wasInterrupted = false;
+    if (this.#mayRest() || this.#hasComparedAtRest()) return await this.#compareUrgent();
+    if (this.#current === undefined) {
+      this.#wasInterrupted = false;
+      this.#beganMs = this.#runtime.clock.monotonicMs();
+    }
     this.#current ??= { day: this.#maintenance.number, peers: new Set() };
     const { day, peers } = this.#current;
     for (const peer of this.#peers()) {

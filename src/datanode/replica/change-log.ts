@@ -54,14 +54,21 @@ export class ChangeLog {
       this.#answerBy(this.#runtime.clock.monotonicMs() + SKIP_MS_MAX, changes, reply);
       return;
     }
+    const { clock, timers, rest } = this.#runtime;
+    const askedMs = clock.monotonicMs();
     const wake = (): void => {
       this.#waiting.delete(wake);
       cancelTimer();
       unwatch();
-      this.#replica.betweenCommits(() => reply(this.#readOrFail(changes)));
+      this.#replica.betweenCommits(() => {
+        const answer = this.#readOrFail(changes);
+        const heldMs = Math.floor(clock.monotonicMs() - askedMs);
+        reply(postponed && answer.changes ? { changes: { ...answer.changes, heldMs } } : answer);
+      });
     };
-    const { timers } = this.#runtime;
-    const cancelTimer = timers.after(nextRunMs(timers, Math.min(changes.waitMs, CHANGES_WAIT_MS)), wake);
+    // Only a resting SuperNode waits for a whole period.
+    const postponed = rest && changes.waitMs >= rest.periodMs ? rest.postpone(CHANGES_WAIT_MS, wake) : undefined;
+    const cancelTimer = postponed ?? timers.after(nextRunMs(timers, Math.min(changes.waitMs, CHANGES_WAIT_MS)), wake);
     const unwatch = this.#replica.watch(wake);
     this.#waiting.add(wake);
   }

@@ -5,7 +5,7 @@
  * The clocks need not agree. A holder that was frozen may work on for a moment after another one has taken over, but it cannot
  * store progress any more, because every write is conditional.
  */
-import { pause } from "../../core/base/concurrency/sleep.ts";
+import { routinePause } from "../../core/base/concurrency/rest.ts";
 import { ignoreFailure, lostRace } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { StoredValue, VersionedValue, WriteOptions } from "./stored-value.ts";
@@ -33,11 +33,11 @@ export interface HoldOptions<Value> {
   renew?(): Promise<unknown>;
 }
 
-type Ports = Pick<Runtime, "clock" | "random" | "timers">;
+type Ports = Pick<Runtime, "clock" | "random" | "timers" | "rest">;
 
 export class Lease<Value> {
   readonly #clock: Ports["clock"];
-  readonly #timers: Ports["timers"];
+  readonly #runtime: Ports;
   readonly #register: StoredValue<Value>;
   readonly #codec: LeaseCodec<Value>;
   readonly #options: WriteOptions;
@@ -46,13 +46,13 @@ export class Lease<Value> {
   /** The last renewal by another holder, and the monotonic time at which this process first saw it. */
   #seen: { readonly renewal: string | number; readonly atMs: number } | undefined;
 
-  constructor({ clock, random, timers }: Ports, register: StoredValue<Value>, codec: LeaseCodec<Value>, options: WriteOptions) {
-    this.#clock = clock;
-    this.#timers = timers;
+  constructor(runtime: Ports, register: StoredValue<Value>, codec: LeaseCodec<Value>, options: WriteOptions) {
+    this.#clock = runtime.clock;
+    this.#runtime = runtime;
     this.#register = register;
     this.#codec = codec;
     this.#options = options;
-    this.#id = random.hex(16);
+    this.#id = runtime.random.hex(16);
   }
 
   /** Fires when the lease that was last acquired is lost or released. */
@@ -83,6 +83,19 @@ export class Lease<Value> {
     } catch (error) {
       if (!lostRace(error)) throw error;
       return undefined;
+    }
+  }
+
+  /**
+   * Stores `value` in place of `found`, which `tryAcquire` has just found to be held by another process. That does not count as a
+   * renewal. @throws QdfsError as a put
+   */
+  async amend(found: VersionedValue<Value>, value: Value): Promise<void> {
+    try {
+      const { random } = await this.#register.replace(found, value, this.#options);
+      this.#seen &&= { renewal: random, atMs: this.#seen.atMs };
+    } catch (error) {
+      if (!lostRace(error)) throw error;
     }
   }
 
@@ -129,7 +142,7 @@ export class Lease<Value> {
 
   async #repeatUntil(ended: AbortSignal, renew: () => Promise<unknown>): Promise<void> {
     for (;;) {
-      await pause(this.#timers, LEASE_RENEW_MS, ended);
+      await routinePause(this.#runtime, LEASE_RENEW_MS, ended);
       if (ended.aborted) return;
       await renew().catch(ignoreFailure);
     }

@@ -4,7 +4,7 @@
  * (P20). So from then on, whoever reads our log to its end has seen all that the other log had at that time.
  */
 
-import { nextRunMs, pause } from "../../core/base/concurrency/sleep.ts";
+import { routinePause } from "../../core/base/concurrency/rest.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { type Bookmark, bookmarkAt, findBookmark, type Position, parsePosition } from "../../core/cluster/map/position.ts";
@@ -98,10 +98,9 @@ export class Bookmarks {
 
   async #follow(member: Member): Promise<void> {
     const { signal } = member.ended;
-    const { timers } = this.#parts.runtime;
     while (!signal.aborted) {
       await this.#cover(member).catch(ignoreFailure);
-      await pause(timers, nextRunMs(timers, BOOKMARK_MS), signal);
+      await routinePause(this.#parts.runtime, BOOKMARK_MS, signal);
     }
   }
 

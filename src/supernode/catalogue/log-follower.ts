@@ -85,7 +85,9 @@ export class LogFollower {
   }
 
   get reachability(): NodeReachability {
-    return { answers: this.#runtime.clock.monotonicMs() - this.#answeredMs < ANSWERS_MS, health: this.#health };
+    const { clock, rest } = this.#runtime;
+    const silentMs = clock.monotonicMs() - this.#answeredMs - (rest?.excusedMs(this.#answeredMs, CHANGES_WAIT_MS) ?? 0);
+    return { answers: silentMs < ANSWERS_MS, health: this.#health };
   }
 
   /** The alarm text for a problem with this change log, or empty if there is none. */
@@ -130,7 +132,7 @@ export class LogFollower {
     const log = this.#catalogue.log(node.diskId);
     const after = log.through;
     // The first request is answered at once, because a listing needs to know how far the log reaches.
-    const waitMs = this.#inTouch ? CHANGES_WAIT_MS : 0;
+    const waitMs = this.#inTouch ? Math.max(CHANGES_WAIT_MS, this.#runtime.rest?.periodMs ?? 0) : 0;
     const body = { changes: { after, limit: CHANGES_MAX, waitMs, heads: true } };
     const askedMs = this.#runtime.clock.monotonicMs();
     const { changes } = await this.#nodes.call(this.#number, 0, body, waitMs + QUORUM_TIMEOUT_MS);
@@ -180,6 +182,7 @@ export class LogFollower {
   }
 
   #failed(error: unknown): void {
+    this.#runtime.rest?.use("a change log cannot be read");
     this.#failures += 1;
     const code = codeOf(error);
     if (code === "STORAGE_FULL" || code === "DATA_DIR_UNUSABLE")

@@ -10,6 +10,7 @@
 import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../core/access/keys.ts";
 import { type S3Secrets, validateS3Key } from "../../core/access/s3-keys.ts";
 import { certifiedName } from "../../core/access/server-names.ts";
+import type { Rest } from "../../core/base/concurrency/rest.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../core/base/ids.ts";
 import { checkedDirectory } from "../../core/base/register-name.ts";
@@ -57,8 +58,8 @@ const BUCKET = /^\/[^/]*$/;
 const TLS_KEY_BYTES_MAX = 200;
 const PREFIXES_MAX = 32;
 /**
- * A DataNode with keys authenticates more often than this. For this long after an authenticated heartbeat, unauthenticated
- * heartbeats in its name are ignored, because they come from someone else.
+ * A DataNode with keys authenticates more often than this, not counting a rest. For this long after an authenticated heartbeat,
+ * unauthenticated heartbeats in its name are ignored, because they come from someone else.
  */
 const PROVED_MS = 4 * HEARTBEAT_MS;
 
@@ -169,10 +170,11 @@ export class Accounts {
   }
 
   /** Records a DataNode's heartbeat, and whether it was authenticated. */
-  heard(node: NodeNumber, heard: Heard): void {
+  heard(node: NodeNumber, heard: Heard, rest?: Rest): void {
     const atMs = this.#clock.monotonicMs();
     const last = this.#heard.get(node);
-    if (last?.hasProved && !heard.hasProved && atMs - last.atMs < PROVED_MS) return;
+    if (last?.hasProved && !heard.hasProved && atMs - last.atMs < PROVED_MS + (rest?.excusedMs(last.atMs, HEARTBEAT_MS) ?? 0))
+      return;
     this.#heard.set(node, { ...heard, atMs });
   }
 

@@ -48,7 +48,10 @@ export class Membership {
   /** Why the disks of members were refused. */
   readonly #refusals = new Map<NodeNumber, string>();
   #cancelTick: Cancel = () => undefined;
-  #tickedMs: number;
+  #unwatchRest: Cancel | undefined;
+  #onTick: () => void = () => undefined;
+  /** When the next tick is due at the latest, monotonic. */
+  #tickDueMs: number;
   #stalled = false;
   /** The loads of the busiest nodes, cached until the next tick. */
   #busiest: readonly NodeLoad[] | undefined;
@@ -57,7 +60,7 @@ export class Membership {
     this.#runtime = runtime;
     this.#events = events;
     this.#maps = maps;
-    this.#tickedMs = runtime.clock.monotonicMs();
+    this.#tickDueMs = runtime.clock.monotonicMs() + HEARTBEAT_MS;
     for (const node of maps.map.nodes) this.#watch(node);
     for (const { number, refused } of maps.map.nodes) if (refused) this.#refusals.set(number, REFUSED_EARLIER);
   }
@@ -82,12 +85,17 @@ export class Membership {
     return this.#busiest;
   }
 
-  start(): void {
-    this.#tickedMs = this.#runtime.clock.monotonicMs();
+  /** `onTick` is called before each check of the nodes' states. */
+  start(onTick: () => void = () => undefined): void {
+    this.#onTick = onTick;
     this.#armTick();
+    this.#unwatchRest = this.#runtime.rest?.onWake(() => {
+      if (this.#tickDueMs - this.#runtime.clock.monotonicMs() > HEARTBEAT_MS) this.#armTick();
+    });
   }
 
   stop(): void {
+    this.#unwatchRest?.();
     this.#cancelTick();
   }
 
@@ -206,7 +214,7 @@ export class Membership {
   #watch(node: Node): LivenessWatch {
     let watch = this.#watches.get(node.number);
     if (watch === undefined) {
-      watch = new LivenessWatch(this.#runtime.clock.monotonicMs(), node);
+      watch = new LivenessWatch(this.#runtime.clock.monotonicMs(), node, this.#runtime.rest);
       this.#watches.set(node.number, watch);
     }
     return watch;
@@ -244,25 +252,36 @@ export class Membership {
 
   /** True if this process was stalled, and has not yet checked whether another SuperNode has replaced it (P36). */
   get wasStalled(): boolean {
-    return this.#stalled || this.#runtime.clock.monotonicMs() - this.#tickedMs > 2 * HEARTBEAT_MS;
+    return this.#stalled || this.#runtime.clock.monotonicMs() - this.#tickDueMs > HEARTBEAT_MS;
   }
 
   endStall(): void {
     this.#stalled = false;
   }
 
+  /** While the cluster rests, the next tick comes when the first heartbeat would be overdue. */
   #armTick(): void {
-    this.#cancelTick = this.#runtime.timers.after(nextRunMs(this.#runtime.timers, HEARTBEAT_MS), () => {
-      this.#armTick();
-      this.#tick();
-    });
+    const { clock, timers, rest } = this.#runtime;
+    const nowMs = clock.monotonicMs();
+    const delayMs = rest?.isResting ? Math.max(HEARTBEAT_MS, this.#overdueAtMs(rest.periodMs) - nowMs) : HEARTBEAT_MS;
+    this.#tickDueMs = nowMs + delayMs;
+    this.#cancelTick();
+    this.#cancelTick = timers.after(rest?.isResting ? delayMs : nextRunMs(timers, delayMs), () => this.#tick());
+  }
+
+  #overdueAtMs(periodMs: number): number {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    return Math.min(nowMs, ...[...this.#watches.values()].map(({ heardMs }) => heardMs)) + periodMs + HEARTBEAT_MS;
   }
 
   /** Updates the states of all nodes: up, suspect, down, and held back or steady. */
   #tick(): void {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const lateMs = nowMs - this.#tickedMs - HEARTBEAT_MS;
-    this.#tickedMs = nowMs;
+    const { clock, rest } = this.#runtime;
+    const nowMs = clock.monotonicMs();
+    const lateMs = nowMs - this.#tickDueMs;
+    if (rest?.isResting && nowMs >= this.#overdueAtMs(rest.periodMs)) rest.end("a heartbeat is overdue");
+    this.#onTick();
+    this.#armTick();
     this.#busiest = undefined;
     // This process itself was stalled. Heartbeats that arrived meanwhile are still unread, so do not count this time as silence.
     if (lateMs > HEARTBEAT_MS) {

@@ -1,8 +1,9 @@
 /** What the SuperNode knows of a DataNode from its heartbeats: whether it is up, and whether it stays up. Kept in memory only. */
+import type { Rest } from "../../core/base/concurrency/rest.ts";
 import { FlapDamping } from "../../core/cluster/health/flap-damping.ts";
 import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../core/cluster/health/phi-detector.ts";
 import { reportsRefusedFiles } from "../../core/cluster/health/refused-files.ts";
-import { FREE_BYTES_MIN } from "../../core/limits.ts";
+import { FREE_BYTES_MIN, HEARTBEAT_MS } from "../../core/limits.ts";
 import type { HeartbeatRequest } from "../../core/wire/messages.ts";
 import { type Node, NodeState } from "../../core/wire/messages.ts";
 
@@ -27,6 +28,7 @@ export function isOutdatedBy({ run, serial = 0 }: HeartbeatRequest, newest: Hear
 export class LivenessWatch {
   readonly #detector: PhiDetector;
   readonly #damping: FlapDamping;
+  readonly #rest: Rest | undefined;
   #heartbeat: HeartbeatRequest | undefined;
   /** The node was shut down, or was down when this SuperNode started, and has not been heard since. So it is down. */
   #gone: boolean;
@@ -39,7 +41,8 @@ export class LivenessWatch {
   #storeLevel: number | undefined;
 
   /** Starts with what the map says, and as if the node had been heard now. All times here are monotonic. */
-  constructor(nowMs: number, { state, held = false, full = false, format, storeLevel }: Node) {
+  constructor(nowMs: number, { state, held = false, full = false, format, storeLevel }: Node, rest?: Rest) {
+    this.#rest = rest;
     this.#detector = new PhiDetector(nowMs);
     this.#damping = new FlapDamping(nowMs, state !== NodeState.UP);
     this.#gone = state === NodeState.DOWN;
@@ -108,9 +111,18 @@ export class LivenessWatch {
   }
 
   #present(nowMs: number): void {
-    this.#detector.heard(nowMs);
+    this.#detector.heard(nowMs, this.#restedMs > 0);
     this.#gone = false;
     this.#isDown = false;
+  }
+
+  get heardMs(): number {
+    return this.#detector.heardMs;
+  }
+
+  /** The part of the node's silence that the cluster's rest explains (P71). */
+  get #restedMs(): number {
+    return this.#rest?.excusedMs(this.#detector.heardMs, HEARTBEAT_MS) ?? 0;
   }
 
   /** Subtracts `ms` from the time that the node has been silent, because the delay was not the node's fault. */
@@ -120,7 +132,7 @@ export class LivenessWatch {
 
   /** Re-evaluates the node's state. A node that is down stays down until it is heard from again. */
   look(nowMs: number): void {
-    const phi = this.#detector.phi(nowMs);
+    const phi = this.#detector.phi(nowMs - this.#restedMs);
     this.#isDown ||= this.#gone || phi >= DOWN_PHI;
     if (this.#isDown || phi >= SUSPECT_PHI) this.#damping.vanished(nowMs);
     this.#state = this.#isDown ? NodeState.DOWN : phi >= SUSPECT_PHI ? NodeState.SUSPECT : NodeState.UP;
@@ -131,7 +143,7 @@ export class LivenessWatch {
     return {
       heardMs: this.#detector.heardMs,
       heartbeat: this.#heartbeat,
-      suspicion: this.#detector.phi(nowMs),
+      suspicion: this.#detector.phi(nowMs - this.#restedMs),
       flaps: this.#damping.flaps(nowMs),
       heldForMs: this.#damping.heldForMs(nowMs),
       state: this.#state,

@@ -34,7 +34,7 @@ const RECONNECT_TIMEOUT_MS = 300;
 export class DialedNodes implements Nodes {
   readonly map: () => ClusterMap;
   readonly #dialer: SessionDialer;
-  readonly #runtime: Pick<Runtime, "clock" | "timers">;
+  readonly #runtime: Pick<Runtime, "clock" | "timers" | "rest">;
   readonly #checkMap: Credentials["checkMap"] | undefined;
   readonly #time: ReportedTime | undefined;
   /** Whether any DataNode has answered this process. */
@@ -44,7 +44,7 @@ export class DialedNodes implements Nodes {
   constructor(
     map: () => ClusterMap,
     dialer: SessionDialer,
-    runtime: Pick<Runtime, "clock" | "timers">,
+    runtime: Pick<Runtime, "clock" | "timers" | "rest">,
     checkMap?: Credentials["checkMap"],
     time?: ReportedTime,
   ) {
@@ -73,11 +73,11 @@ export class DialedNodes implements Nodes {
   }
 
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
-    const noteTime = this.#time?.expect(number);
+    const noteTime = this.#time?.expect(number, this.#runtime.rest?.periodMs);
     const answer = await this.#session(number).call(configuration, body, timeoutMs);
     this.#hasAnswer = true;
     // The first DataNode of a new cluster has only its own clock, which must not expire the token with which the others join.
-    if (this.map().partitions.length > 0) noteTime?.(answer.changes?.timeMs);
+    if (this.map().partitions.length > 0) noteTime?.(answer.changes?.timeMs, undefined, answer.changes?.heldMs);
     return answer;
   }
 

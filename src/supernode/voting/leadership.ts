@@ -5,7 +5,8 @@
  * therefore share heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
 
-import { nextRunMs, Pauses } from "../../core/base/concurrency/sleep.ts";
+import { routine } from "../../core/base/concurrency/rest.ts";
+import { Pauses } from "../../core/base/concurrency/sleep.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/cluster/map/supernodes.ts";
@@ -194,18 +195,22 @@ export class Leadership implements Majority {
     const all = [...peers.others(), ...(this.#proposed ? peers.others(this.#proposed) : [])];
     const members = new Map(all.map((member) => [member.number, member]));
     for (const member of members.values()) if (isRegular || this.#link(member.number).open === 0) void this.#call(member);
-    if (members.size > 0) this.#cancelTick ??= runtime.timers.after(nextRunMs(runtime.timers, LEAD_MS), () => this.#tick());
+    if (members.size > 0) this.#cancelTick ??= routine(runtime, LEAD_MS, () => this.#tick());
   }
 
   async #call(member: SuperNodeMember): Promise<void> {
     const { records } = this.#parts;
+    const { rest } = this.#parts.runtime;
     const link = this.#link(member.number);
     const serial = this.#serial;
     const offer = records.offer(link.records);
     link.sent = serial;
     link.open += 1;
-    const reply = await this.#send(member, { proposed: this.#proposed ?? null, ...offer.fields });
+    const answering = this.#send(member, { proposed: this.#proposed ?? null, restMs: rest?.periodMs ?? 0, ...offer.fields });
+    rest?.expect(answering, "a SuperNode does not answer");
+    const reply = await answering;
     link.open -= 1;
+    if (!reply?.wantsRest) rest?.end("a SuperNode is in use, or has failed");
     if (reply === undefined || this.#ended !== undefined) return;
     if (compareTerms(reply.promised, this.term) > 0) {
       this.end(`${superNodeName(member.number)} knows a later term`);

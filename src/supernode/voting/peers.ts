@@ -50,8 +50,11 @@ export class Peers {
   readonly isUp = (number: number): boolean =>
     number === this.number || (this.#heardMs.has(number) && this.silentMs(number) < SILENCE_MS);
 
+  /** A period of rest does not count as silence (P71). */
   silentMs(number: number): number {
-    return this.#parts.runtime.clock.monotonicMs() - (this.#heardMs.get(number) ?? this.#startedMs);
+    const { clock, rest } = this.#parts.runtime;
+    const heardMs = this.#heardMs.get(number) ?? this.#startedMs;
+    return clock.monotonicMs() - heardMs - (rest?.excusedMs(heardMs, LEAD_MS) ?? 0);
   }
 
   heard(number: number): void {

@@ -74,8 +74,11 @@ export class VotingMember {
   readonly #probe: LeaderProbe;
   /** Set from the moment this SuperNode wins an election until its term ends. */
   #leadership: Leadership | undefined;
-  /** The term and monotonic time of the last heartbeat from another leader. */
-  #heard: { readonly term: Term; readonly atMs: number } | undefined;
+  /**
+   * The term and monotonic time of the last heartbeat from another leader. If it has announced a rest, the time is in the future:
+   * LEAD_MS before the next heartbeat is due.
+   */
+  #heard: { readonly term: Term; readonly atMs: number; readonly rests?: boolean } | undefined;
   /** The next `confirmMap` call to the leader, not yet sent, and the previous call, for which the next one waits. */
   #confirming: Promise<void> | undefined;
   #confirmed: Promise<unknown> = Promise.resolve();
@@ -90,6 +93,7 @@ export class VotingMember {
     const [onSilence, onElected] = [() => this.#onLeaderSilent(), (first: ClusterMap) => void this.#takeOver(first)];
     this.#election = new Election({ ...parts, voter: this.#voter, onSilence, onElected });
     known.onChange(() => this.#mapChanged());
+    parts.runtime.rest?.onWake(() => this.#woken());
   }
 
   /** Starts a term without an election if this SuperNode is the sole voter. Otherwise returns undefined. */
@@ -127,7 +131,9 @@ export class VotingMember {
 
   /** Calls the leader, which is another member. @throws QdfsError like LeaderLine.call */
   callLeader<T>(ask: (leader: ControlConnection) => Promise<T>): Promise<T> {
-    return this.#line.call(ask);
+    const answering = this.#line.call(ask);
+    this.#parts.runtime.rest?.expect(answering, "the leader does not answer");
+    return answering;
   }
 
   /**
@@ -157,8 +163,11 @@ export class VotingMember {
   }
 
   /** @throws QdfsError NOT_ALLOWED (the call is meant for another disk), STORAGE_FULL */
-  async vote({ sender, term }: VoteRequest): Promise<VoteReply> {
+  async vote({ sender, term, wakes }: VoteRequest): Promise<VoteReply> {
     const { runtime, known } = this.#parts;
+    // A pre-vote at the leader may be just a probe (leader-probe.ts).
+    if (wakes || term !== null || this.#leadership === undefined) runtime.rest?.use("another SuperNode has woken");
+    if (wakes) this.#leadership?.announce();
     const hasRecentHeartbeat = this.#heard !== undefined && runtime.clock.monotonicMs() - this.#heard.atMs < LEADER_STICKINESS_MS;
     let granted = this.#admits(sender) && !hasRecentHeartbeat && this.#leadership === undefined;
     if (granted && term !== null) {
@@ -183,11 +192,25 @@ export class VotingMember {
     // A leader that cannot be called counts as silent, so it is replaced if that is true for a majority.
     if (this.#probe.check(sender)) {
       this.#heard = { term, atMs: runtime.clock.monotonicMs() };
+      runtime.rest?.follow(request.restMs);
+      const laterMs = Math.max(0, (runtime.rest?.periodMs ?? 0) - LEAD_MS);
+      if (runtime.rest?.isResting) this.#heard = { term, atMs: this.#heard.atMs + laterMs, rests: true };
       this.#line.connect(sender.address);
-      this.#standBy(SILENCE_MS);
-    }
+      this.#standBy(SILENCE_MS + laterMs);
+    } else runtime.rest?.use("the leader cannot be called");
     const own = records.exchange(request);
     return { ...this.#reply(sender, !proposed || (await this.#voter.accept(checkedMap(proposed)))), ...own };
+  }
+
+  /** A standby that wakes by itself wakes the other members, and expects the leader's next heartbeat now (P71). */
+  #woken(): void {
+    const { runtime, peers } = this.#parts;
+    if (!this.#heard?.rests || this.#stopped) return;
+    const nowMs = runtime.clock.monotonicMs();
+    this.#heard = { term: this.#heard.term, atMs: nowMs - LEAD_MS };
+    this.#standBy(SILENCE_MS - LEAD_MS);
+    for (const member of peers.others())
+      void peers.call(member, (other, sender) => other.vote({ sender, term: null, wakes: true }));
   }
 
   /** False if the sender is no longer a member. An unknown sender is admitted, because it may have joined in a later map. */
@@ -202,10 +225,17 @@ export class VotingMember {
   }
 
   #reply(sender: Sender, granted: boolean): VoteReply {
-    const { known, alarms } = this.#parts;
+    const { runtime, known, alarms } = this.#parts;
     const program = { version: VERSION, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
     const maps = { inForce: this.#newerThan(sender), mapVersion: known.map.version };
-    return { granted, promised: this.#voter.promised, ...maps, ...program, alarms: alarms() };
+    return {
+      granted,
+      promised: this.#voter.promised,
+      ...maps,
+      ...program,
+      alarms: alarms(),
+      wantsRest: runtime.rest?.isUnused === true,
+    };
   }
 
   #newerThan({ mapGeneration: generation, mapVersion: version }: ConfirmRequest): ClusterMap | null {
@@ -226,8 +256,9 @@ export class VotingMember {
   }
 
   #onLeaderSilent(): void {
-    const { known, peers, onRemoved } = this.#parts;
+    const { runtime, known, peers, onRemoved } = this.#parts;
     this.#heard = undefined;
+    runtime.rest?.use("the leader is silent");
     this.#line.connect(undefined);
     if (memberWith(known.map, peers.diskId) === undefined) onRemoved(removed(known.map, peers.number));
   }

@@ -14,6 +14,7 @@ import { assemble } from "../../client/assemble.ts";
 import type { Client } from "../../client/client.ts";
 import type { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { noMapCache } from "../../client/cluster/map-cache.ts";
+import { REST_AFTER_MS } from "../../core/base/concurrency/rest.ts";
 import { assert, codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
@@ -239,7 +240,7 @@ export class SimCluster {
 
   startDataNode(host: DataHost): void {
     if (!this.dataHosts.includes(host)) return; // the host was removed
-    const { proc, disk } = { proc: this.#begin(host), disk: host.disk };
+    const { proc, disk } = { proc: this.#begin(host, true), disk: host.disk };
     proc.onDeath(() => {
       host.node = undefined;
       disk.crash(proc.random.unit() < 0.5);
@@ -372,9 +373,9 @@ export class SimCluster {
   }
 
   #superBoot(host: SuperHost): SuperNodeBoot {
-    const proc = this.#begin(host);
+    const proc = this.#begin(host, true);
     const gate = { authenticateCaller: async (_: unknown, from: string) => this.network.callerAt(from) };
-    const front = new SuperNodeFront(proc.log, { diskId: host.diskId, gate });
+    const front = new SuperNodeFront(proc.log, { diskId: host.diskId, gate, rest: proc.rest });
     const address = `${host.name}:1`;
     host.listeners.push(this.network.listen(address, { control: front.calls }));
     proc.onDeath(() => {
@@ -547,7 +548,7 @@ export class SimCluster {
 
   // ---------------------------------------------------------------------------------------------------- internals
 
-  #begin(host: Host): SimProcess {
+  #begin(host: Host, isServer = false): SimProcess {
     this.cuts.healHost(host.name, "power");
     for (const listener of host.listeners) listener.close(); // messages to the previous process are now answered by a reset
     host.listeners = [];
@@ -565,6 +566,7 @@ export class SimCluster {
       wall: host.wall,
       random,
       log: { debug: () => {}, info: say, warn: say },
+      restAfterMs: isServer ? (this.shape.restAfterMs ?? REST_AFTER_MS) : undefined,
     });
     host.proc = proc;
     return proc;

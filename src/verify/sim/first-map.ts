@@ -54,6 +54,8 @@ export interface ClusterShape {
   readonly isOpen?: boolean;
   /** The clients are programs on mounts. */
   readonly mounts?: MountShape;
+  /** After how long without use the servers rest. Default: as in reality. */
+  readonly restAfterMs?: number;
   /** The run ends with the check of reports. */
   readonly reports?: boolean;
   /** The run ends with the rollback of a machine in an idle cluster. */

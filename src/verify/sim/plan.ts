@@ -155,6 +155,8 @@ const INLINE_LIMIT_BYTES = 128;
 const CHUNK_SIZE_BYTES = 256;
 /** Share of the runs with faults in which an operator copies a data directory, or restores an older one. */
 const MISTAKE_SHARE = 0.1;
+/** Share of the runs whose servers rest in every short pause, so that the operations and the faults meet resting servers. */
+const EARLY_REST_SHARE = 0.25;
 /** About as long as the operations may take. */
 const OUTAGE_MS = 8_000;
 
@@ -266,6 +268,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     // Rules for notifications must fit inline, and chunks must take more space than heads.
     ...(recipe.autoPurge && { autoPurge: true, inlineLimitBytes: 1_024, chunkSizeBytes: 4_096 }),
     ...(recipe.mounts && mountsOf(stream(seed, "mounts"))),
+    ...(stream(seed, "rests early").unit() < EARLY_REST_SHARE && { restAfterMs: between(stream(seed, "rest after"), 0, 400) }),
   };
 }
 

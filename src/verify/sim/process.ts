@@ -3,6 +3,7 @@
  * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process
  * at its k-th use of a port, the simulator can end it at any await.
  */
+import { Rest } from "../../core/base/concurrency/rest.ts";
 import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../core/ports.ts";
 
 /** The wall clock of a host. It is wrong by `skewMs`, plus `driftShare` of the time that passes. */
@@ -17,6 +18,8 @@ export interface SimProcessParts {
   readonly wall: WallClock;
   readonly random: Random;
   readonly log: Log;
+  /** After how long without use the process may rest. Undefined: it never rests. */
+  readonly restAfterMs?: number | undefined;
 }
 
 const NOBODY = (): void => {};
@@ -27,6 +30,7 @@ export class SimProcess implements Runtime {
   readonly random: Random;
   readonly log: Log;
   readonly timers: Timers;
+  readonly rest: Rest | undefined;
   readonly #onDeath: (() => void)[] = [];
   readonly #runtime: Runtime;
   #over = false;
@@ -35,7 +39,7 @@ export class SimProcess implements Runtime {
   #usesLeft = Number.POSITIVE_INFINITY;
   #atLast: () => void = NOBODY;
 
-  constructor({ runtime, endpoint, wall, random, log }: SimProcessParts) {
+  constructor({ runtime, endpoint, wall, random, log, restAfterMs }: SimProcessParts) {
     this.#runtime = runtime;
     this.endpoint = endpoint;
     this.random = random;
@@ -54,6 +58,9 @@ export class SimProcess implements Runtime {
         if (!this.#over) runtime.timers.soon(this.#whileAlive(run));
       },
     };
+    const { clock, timers } = this;
+    this.rest =
+      restAfterMs === undefined ? undefined : new Rest({ clock, timers, log: { debug: log.info }, afterMs: restAfterMs });
   }
 
   get over(): boolean {

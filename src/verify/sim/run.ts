@@ -36,6 +36,7 @@ import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
 import { Recorder } from "./recorder.ts";
 import { checkSimulatedReports } from "./reports.ts";
+import { Rests } from "./rests.ts";
 import { checkRollback } from "./rollback.ts";
 import { SeveralSuperNodes } from "./supernodes/several.ts";
 import { Trace } from "./trace.ts";
@@ -98,6 +99,8 @@ const COMPLETE_LISTING_MS = 10_000;
 /** Lost calls time out (CONTROL_CALL_MS) and are repeated, up to twice. Then every server has the news. */
 const SUCCESSION_MS = 20_000;
 const LAST_READS_MS = 40_000;
+/** Share of the runs in which the healed cluster rests, and is woken or loses a server, before the last reads. */
+const REST_CHECK_SHARE = 0.5;
 
 export function simulate(plan: Plan, keepTrace = false): RunResult {
   return new Run(plan, keepTrace).run();
@@ -118,6 +121,7 @@ class Run {
   readonly #faults: Faults;
   readonly #view: DiskView;
   readonly #chosen: ChosenMaps;
+  readonly #rests: Rests;
   /** Undefined in a run with one SuperNode. */
   #several: SeveralSuperNodes | undefined;
 
@@ -173,6 +177,7 @@ class Run {
       fatal: (host, error) => this.#violations.found("bug", `${host} ended: ${messageOf(error)}`),
     });
     this.#view = this.#cluster;
+    this.#rests = new Rests(this.#cluster, this.#violations, this.#trace, stream(seed, "rests"));
     this.#registers = new RegisterInvariants(this.#violations, this.#view, plan.shape.keepVersions);
     const dropCopiesAfterMs = plan.shape.coding?.dropCopiesAfterMs ?? 0;
     this.#stripes = new StripeInvariants(this.#violations, this.#view, this.#runtime.clock, dropCopiesAfterMs);
@@ -227,6 +232,8 @@ class Run {
     const { mounts } = this.#plan.shape;
     const workload = mounts === undefined ? new Workload(parts) : new MountWorkload(parts, mounts);
     if (this.#plan.shape.versioned) this.#enableVersioning();
+    // With several SuperNodes, the operator is at work already.
+    if (this.#plan.shape.restAfterMs !== undefined && this.#several === undefined) this.#rests.reach();
     workload.begin();
     if (this.#plan.shape.reports) {
       this.#several?.operator.retire();
@@ -333,6 +340,7 @@ class Run {
     if (several !== undefined) {
       several.checkReaders(paths); // what DataNodes do minutes later is left to the other recipes
       this.#checkAlarms();
+      this.#checkRest();
       this.#lastReads(paths);
       return;
     }
@@ -347,7 +355,12 @@ class Run {
     this.#trace.event("the replicas agree, and every copy is complete");
     this.#checkAlarms();
     this.#checkSuperNodes();
+    this.#checkRest();
     this.#lastReads(paths);
+  }
+
+  #checkRest(): void {
+    if (stream(this.#plan.options.seed, "checks rest").unit() < REST_CHECK_SHARE) this.#rests.check();
   }
 
   /**

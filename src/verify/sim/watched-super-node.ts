@@ -58,6 +58,7 @@ export function watchedSuperNode(
     },
     passOn: (request) => superNode.passOn(request),
     metrics: () => superNode.metrics(),
+    untilAwake: () => superNode.untilAwake?.(),
     requireNotReplaced: () => superNode.requireNotReplaced(),
   };
 }

@@ -217,6 +217,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         heard: [],
       });
       expect(await world.until(api.heartbeat(BEAT))).toEqual({
+        restMs: 0,
         map: null,
         loads: [],
         movesRequested: false,

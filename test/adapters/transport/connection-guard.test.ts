@@ -1,10 +1,11 @@
 /** What the guard of an HTTP port knows of connections. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
 import { acceptedAt } from "../../../src/adapters/transport/descriptors.ts";
+import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
 
 test.if(process.platform === "linux")(
   "connections are found under the address and port that the server sees, and can be ended",
@@ -47,3 +48,30 @@ test.if(process.platform === "linux")("when descriptors are scarce, only unauthe
   expect(open.slice(0, 6)).not.toContain(false);
   expect(open.slice(6)).toContain(false);
 });
+
+test.each([
+  { limit: 65_536, checks: 10 },
+  { limit: 4_096, checks: 40 },
+])("a resting process that may open $limit files checks them $checks times in ten seconds", ({ limit, checks }) => {
+  const { fake, rest, runtime } = restingRuntime();
+  const timers = spyOn(fake.timers, "after");
+  new ConnectionGuard(runtime, 0, limit);
+  fake.advance(10_000);
+  expect([timers.mock.calls.length - 1, rest.isResting]).toEqual([checks, true]);
+});
+
+test.if(process.platform === "linux")("scarce descriptors end a rest", () => {
+  const { fake, rest, runtime } = restingRuntime();
+  new ConnectionGuard(runtime, 0, 4);
+  fake.advance(250);
+  expect(rest.isResting).toBe(false);
+});
+
+function restingRuntime() {
+  const fake = new FakeRuntime();
+  const { clock, timers, random, log } = fake;
+  const rest = new Rest({ clock, timers, log });
+  fake.advance(REST_AFTER_MS);
+  rest.begin();
+  return { fake, rest, runtime: { clock, timers, random, log, rest } };
+}

@@ -1,5 +1,7 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
-import { beforeEach, expect, test } from "bun:test";
+import { beforeEach, describe, expect, test } from "bun:test";
+import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
+import { webhookName } from "../../../src/core/base/register-name.ts";
 import type { ProgressByBucket } from "../../../src/core/bucket-settings/webhook-progress.ts";
 import { encodeLease, readLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
@@ -65,6 +67,47 @@ test("if the notifying gateway falls silent, another goes on at its last positio
   await former.leave();
   expect(await cluster.until(first.take(NEVER))).toEqual(at("log-10"));
   expect(hold(first, "log-11").lost.aborted).toBe(false);
+});
+
+describe("a resting gateway", () => {
+  async function holdAtRest() {
+    await hold(first, "log-1").leave();
+    const { clock, timers, random, log } = cluster.runtime;
+    const rest = new Rest({ clock, timers, log, needsNoConsent: true });
+    const lease = new WebhookLease(await cluster.client("resting"), { clock, timers, random, log, rest }, "index");
+    await cluster.until(lease.take(NEVER));
+    const holder = hold(lease, "log-1");
+    cluster.runtime.advance(3 * REST_AFTER_MS);
+    return holder;
+  }
+
+  test("renews its lease rarely, but stores its progress as often as ever", async () => {
+    const holder = await holdAtRest();
+    const client = await cluster.client("c");
+    const renewals = async () => (await cluster.until(client.head(webhookName("index")))).version;
+    const before = await renewals();
+    cluster.runtime.advance(300_000);
+    expect((await renewals()) - before).toBeWithin(8, 12);
+    holder.position = "log-2";
+    cluster.runtime.advance(5_100);
+    expect((await cluster.until(readLease(client, "index"))).places).toEqual(at("log-2"));
+  });
+
+  test.each([0, 1_000, 2_500, 4_900])("keeps its lease if another gateway begins to wait %d ms later", async (ms) => {
+    const holder = await holdAtRest();
+    cluster.runtime.advance(ms);
+    const waiting = waitForLease();
+    cluster.runtime.advance(300_000);
+    expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
+  });
+
+  test("that has ended is replaced after the usual 15 seconds", async () => {
+    await holdAtRest();
+    cluster.crashClient("resting");
+    const waiting = waitForLease();
+    expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 14_900)).toBe(false);
+    expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 600)).toBe(true);
+  });
 });
 
 test("if the notifying gateway stops in good order, another one goes on at once", async () => {

@@ -20,6 +20,7 @@ import { RANGE_BUGS } from "./planted-range-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
 import { REPORT_BUGS } from "./planted-report-bugs.ts";
+import { REST_BUGS } from "./planted-rest-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
@@ -59,6 +60,7 @@ const BUGS_BY_PART = [
   VERSION_BUGS,
   CLOCK_BUGS,
   VOTING_BUGS,
+  REST_BUGS,
   STRIPE_BUGS,
   RANGE_BUGS,
   DIRECT_BUGS,

@@ -25,6 +25,7 @@ import { PREPARE_UNIT_TEST_BUGS } from "./planted-prepare-bugs.ts";
 import { PROVISIONING_BUGS } from "./planted-provisioning-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
+import { REST_UNIT_TEST_BUGS } from "./planted-rest-bugs.ts";
 import { RESTORE_GUARD_BUGS } from "./planted-restore-bugs.ts";
 import { SALVAGE_BUGS } from "./planted-salvage-bugs.ts";
 import { SHARD_BUGS } from "./planted-shard-bugs.ts";
@@ -634,6 +635,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...PAST_UNIT_TEST_BUGS,
   ...CLOCK_UNIT_TEST_BUGS,
   ...VOTING_UNIT_TEST_BUGS,
+  ...REST_UNIT_TEST_BUGS,
   ...STRIPE_UNIT_TEST_BUGS,
   ...DISK_BUGS,
   ...WRITE_GUARD_BUGS,

@@ -72,6 +72,10 @@ export class DatabaseCare {
     if (hasRoom) repeat(WORK_MS, () => this.#sumStep());
   }
 
+  get isRepairing(): boolean {
+    return this.#rebuild !== undefined || this.#checking !== undefined;
+  }
+
   #pause(pauseMs: number): void {
     this.#recheck = { dueMs: this.#nowMs() + pauseMs, pauseMs };
   }

@@ -705,6 +705,10 @@ export class SqliteNodeStore implements NodeStore {
     this.#checkpointIfDue();
   }
 
+  get isRepairing(): boolean {
+    return this.#care.isRepairing;
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

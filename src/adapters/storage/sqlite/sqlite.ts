@@ -168,6 +168,7 @@ export class Database {
   readonly flushLatency = new DiskLatency();
   readonly #directory: string;
   readonly #driver: Connection;
+  readonly #pageCounts: Partial<Record<"page_count" | "freelist_count", { get(): unknown }>> = {};
   readonly #begin: Statement<[]>;
   readonly #commit: Statement<[]>;
   readonly #rollback: Statement<[]>;
@@ -575,14 +576,20 @@ export class Database {
     });
   }
 
+  /** These pragmas are read in every round of housekeeping, so each is compiled only once. */
+  #countPages(pragma: "page_count" | "freelist_count"): number {
+    this.#pageCounts[pragma] ??= this.#driver.prepare(`PRAGMA ${pragma}`).pluck();
+    return Number(this.#pageCounts[pragma].get());
+  }
+
   /** The size of the database without free pages. */
   usedBytes(): number {
-    const pages = Number(this.#driver.pragma("page_count", { simple: true }));
+    const pages = this.#countPages("page_count");
     return pages * this.pageBytes - this.freePagesBytes();
   }
 
   freePagesBytes(): number {
-    return Number(this.#driver.pragma("freelist_count", { simple: true })) * this.pageBytes;
+    return this.#countPages("freelist_count") * this.pageBytes;
   }
 
   /** Whether `shrinkStep` works. It does after a `vacuum`, and in the copy of a `vacuumInto`. */

@@ -103,7 +103,7 @@ class Connection {
     this.#address = address;
     this.#credentials = credentials;
     this.#requests = new HttpRequests(runtime);
-    this.#polls = usesPollSocket ? new PollSocket(runtime.timers, this.#requests) : undefined;
+    this.#polls = usesPollSocket ? new PollSocket(runtime, this.#requests) : undefined;
   }
 
   close(): void {

@@ -9,7 +9,7 @@
 import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
-import type { Cancel, Timers } from "../../../core/ports.ts";
+import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { DELTA_BASE_BYTES_MAX, Deltas } from "../../../core/wire/delta.ts";
 import { pathOf } from "../control-methods.ts";
 import type { HttpRequests } from "../http-requests.ts";
@@ -41,14 +41,14 @@ interface Opened {
 
 /** The client's end. */
 export class PollSocket {
-  readonly #timers: Timers;
+  readonly #runtime: Pick<Runtime, "timers" | "rest">;
   readonly #requests: HttpRequests;
   #opened: Opened | undefined;
   #callsLeft = CALLS_BEFORE_OPENING;
   #cancelIdle: Cancel = () => {};
 
-  constructor(timers: Timers, requests: HttpRequests) {
-    this.#timers = timers;
+  constructor(runtime: Pick<Runtime, "timers" | "rest">, requests: HttpRequests) {
+    this.#runtime = runtime;
     this.#requests = requests;
   }
 
@@ -94,7 +94,7 @@ export class PollSocket {
 
   #noteUse(): void {
     this.#cancelIdle();
-    this.#cancelIdle = this.#timers.after(POLL_IDLE_MS, () => this.close());
+    this.#cancelIdle = this.#runtime.timers.after(POLL_IDLE_MS, () => this.close());
   }
 
   #end(opened: Opened): void {
@@ -116,6 +116,7 @@ export class PollSocket {
     signal.addEventListener("abort", () => socket.terminate());
     const connecting = new Promise<void>((resolve, reject) => {
       socket.onclose = () => {
+        if (this.#opened === opened) this.#runtime.rest?.end("a server has closed its poll socket");
         this.#end(opened);
         reject(new QdfsError("CLUSTER_UNREACHABLE", "the server has closed the poll socket"));
       };

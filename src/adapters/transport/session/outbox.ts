@@ -1,6 +1,7 @@
 /**
  * What a session has yet to send. Calls made in one turn of the event loop go out in one batch. While the connection is
- * congested, they collect into larger batches. Hints wait a moment, so that they can share a batch with a call.
+ * congested, they collect into larger batches. Hints that are not urgent wait a moment, so that they can share a batch with a
+ * call.
  */
 import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Timers } from "../../../core/ports.ts";
@@ -53,10 +54,11 @@ export class SessionOutbox {
     this.#flushSoon();
   }
 
-  hint(chosen: Chosen): void {
+  hint(chosen: Chosen, isUrgent = false): void {
     if (this.#connection === undefined || this.#hints.length >= HINTS_MAX) return;
     this.#hints.push(chosen);
-    if (this.#areHintsScheduled) return;
+    if (isUrgent) this.#flushSoon();
+    if (isUrgent || this.#areHintsScheduled) return;
     this.#areHintsScheduled = true;
     this.#timers.after(HINT_DELAY_MS, () => {
       this.#areHintsScheduled = false;

@@ -50,10 +50,10 @@ export class PhiDetector {
     return this.#heardMs;
   }
 
-  /** Records a heartbeat. The silence of a node that was down does not count as an interval. */
-  heard(nowMs: number): void {
+  /** Records a heartbeat. The silence of a node that was down or resting does not count as an interval. */
+  heard(nowMs: number, hasRested = false): void {
     const intervalMs = Math.max(0, nowMs - this.#heardMs);
-    if (this.phi(nowMs) < DOWN_PHI) this.#learn(intervalMs);
+    if (!hasRested && this.phi(nowMs) < DOWN_PHI) this.#learn(intervalMs);
     this.#heardMs = nowMs;
   }
 

@@ -13,6 +13,8 @@ export class ReportedTime {
   readonly #elapsedMs: () => number;
   readonly #reports = new Map<string | number, { readonly offsetMs: number; readonly atMs: number }>();
   #offsetMs: number | undefined;
+  /** The period of the last request that was sent at rest, and when it was answered. */
+  #rested = { forMs: 0, atMs: 0 };
   /** The servers' system clock, in a cluster without a vote. "own": ours showed the same time, so its steps count at once. */
   #serverClock: RunningTime | "own" | undefined;
 
@@ -42,18 +44,21 @@ export class ReportedTime {
 
   /**
    * Call this before a request to `server`, and pass the time in its answer to the returned function. If the cluster has no vote,
-   * also pass the server's system clock.
+   * also pass the server's system clock. `restMs` is the period of a resting cluster, whose servers report that much more rarely.
+   * `heldMs` is the time for which the server has held the request before it read its clock.
    */
-  expect(server: string | number): (timeMs: number | undefined, systemMs?: number) => void {
+  expect(server: string | number, restMs = 0): (timeMs: number | undefined, systemMs?: number, heldMs?: number) => void {
     const askedAtMs = this.#elapsedMs();
-    return (timeMs = 0, systemMs?: number) => {
+    return (timeMs = 0, systemMs?: number, heldMs = 0) => {
       const atMs = this.#elapsedMs();
-      if (!isPossibleTime(timeMs) || atMs - askedAtMs > DELAY_MS_MAX) return;
+      if (!isPossibleTime(timeMs) || atMs - askedAtMs - Math.min(heldMs, restMs) > DELAY_MS_MAX) return;
       if (systemMs === undefined) this.#serverClock = undefined;
       else if (Math.abs(systemMs - this.#clock.wallMs()) <= DELAY_MS_MAX) this.#serverClock = "own";
       else this.#serverClock = runningFrom(systemMs, this.#elapsedMs);
       this.#reports.set(server, { offsetMs: timeMs - atMs, atMs });
-      for (const [other, report] of this.#reports) if (atMs - report.atMs > REPORT_KEPT_MS) this.#reports.delete(other);
+      if (restMs > 0) this.#rested = { forMs: restMs, atMs };
+      const keptMs = REPORT_KEPT_MS + (atMs - this.#rested.atMs <= REPORT_KEPT_MS ? this.#rested.forMs : 0);
+      for (const [other, report] of this.#reports) if (atMs - report.atMs > keptMs) this.#reports.delete(other);
       this.#offsetMs = middleOf([...this.#reports.values()].map(({ offsetMs }) => offsetMs));
     };
   }

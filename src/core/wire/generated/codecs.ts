@@ -1104,12 +1104,13 @@ function writeChanges(w: DirectWriter, m: Message): void {
   if (m.heads != null) w.uint32(32).bool(m.heads);
 }
 function readSequence(r: StrictReader, outer: number): Message {
-  const m: Message = { about: 0, clock: false };
+  const m: Message = { about: 0, clock: false, wakes: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.about = r.uint32(); break;
       case 16: m.clock = r.bool(); break;
+      case 24: m.wakes = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1119,6 +1120,7 @@ function readSequence(r: StrictReader, outer: number): Message {
 function writeSequence(w: DirectWriter, m: Message): void {
   if (m.about != null) w.uint32(8).uint32(m.about);
   if (m.clock != null) w.uint32(16).bool(m.clock);
+  if (m.wakes != null) w.uint32(24).bool(m.wakes);
 }
 function readSuspect(r: StrictReader, outer: number): Message {
   const m: Message = { path: "" };
@@ -2093,7 +2095,7 @@ function writeNodeHealth(w: DirectWriter, m: Message): void {
   if (m.lacksShards != null) w.uint32(24).bool(m.lacksShards);
 }
 function readChangeBatch(r: StrictReader, outer: number): Message {
-  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null, timeMs: 0 };
+  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null, timeMs: 0, heldMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2107,6 +2109,7 @@ function readChangeBatch(r: StrictReader, outer: number): Message {
       case 64: m.commits = r.uint64(); break;
       case 74: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 80: m.timeMs = r.int64(); break;
+      case 88: m.heldMs = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -2124,6 +2127,7 @@ function writeChangeBatch(w: DirectWriter, m: Message): void {
   if (m.commits != null) w.uint32(64).uint64(m.commits);
   if (m.health != null) { w.uint32(74).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.timeMs != null) w.uint32(80).int64(m.timeMs);
+  if (m.heldMs != null) w.uint32(88).uint32(m.heldMs);
 }
 function readNoted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -3774,7 +3778,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", wantsRest: false, serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3801,6 +3805,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 178: m.alarms.push(readAlarm(r, r.enter())); break;
       case 186: m.version = r.string(); break;
       case 194: m.run = r.string(); break;
+      case 960: m.wantsRest = r.bool(); break;
       case 648: m.serial = r.uint64(); break;
       case 200: m.commits = r.uint64(); break;
       case 210: m.life = r.string(); break;
@@ -3868,6 +3873,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
   if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
+  if (m.wantsRest != null) w.uint32(960).bool(m.wantsRest);
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0, overdueMs: 0 };
@@ -4054,13 +4060,14 @@ function writePeerTimes(w: DirectWriter, m: Message): void {
   if (m.acceptDeviationMs != null) w.uint32(41).double(m.acceptDeviationMs);
 }
 function readHeartbeatReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], newestSerial: 0, movesRequested: false };
+  const m: Message = { map: null, loads: [], newestSerial: 0, restMs: 0, movesRequested: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 18: m.loads.push(readNodeLoad(r, r.enter())); break;
       case 24: m.newestSerial = r.uint64(); break;
+      case 88: m.restMs = r.uint32(); break;
       case 80: m.movesRequested = r.bool(); break;
       default: r.skip(tag);
     }
@@ -4073,6 +4080,7 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.loads != null) for (const value of m.loads) { w.uint32(18).fork(); writeNodeLoad(w, value); w.ldelim(); }
   if (m.newestSerial != null) w.uint32(24).uint64(m.newestSerial);
   if (m.movesRequested != null) w.uint32(80).bool(m.movesRequested);
+  if (m.restMs != null) w.uint32(88).uint32(m.restMs);
 }
 function readFileSystemUse(r: StrictReader, outer: number): Message {
   const m: Message = { device: "", usedBytes: 0, dataDir: "" };
@@ -5260,12 +5268,13 @@ function writeSender(w: DirectWriter, m: Message): void {
   if (m.mapVersion != null) w.uint32(48).uint64(m.mapVersion);
 }
 function readVoteRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { sender: null, term: null };
+  const m: Message = { sender: null, term: null, wakes: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.sender = m.sender == null && !r.merges ? readSender(r, r.enter()) : r.merged(tag, m.sender, readSender); break;
       case 18: m.term = m.term == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.term, readTerm); break;
+      case 24: m.wakes = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5276,9 +5285,10 @@ function readVoteRequest(r: StrictReader, outer: number): Message {
 function writeVoteRequest(w: DirectWriter, m: Message): void {
   { w.uint32(10).fork(); writeSender(w, m.sender); w.ldelim(); }
   if (m.term != null) { w.uint32(18).fork(); writeTerm(w, m.term); w.ldelim(); }
+  if (m.wakes != null) w.uint32(24).bool(m.wakes);
 }
 function readLeadRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { sender: null, term: null, proposed: null, inForce: null, resigning: false, events: [], lastSeen: null, backedUpAtMs: 0 };
+  const m: Message = { sender: null, term: null, proposed: null, inForce: null, restMs: 0, resigning: false, events: [], lastSeen: null, backedUpAtMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5286,6 +5296,7 @@ function readLeadRequest(r: StrictReader, outer: number): Message {
       case 18: m.term = m.term == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.term, readTerm); break;
       case 26: m.proposed = m.proposed == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.proposed, ClusterMap.read); break;
       case 34: m.inForce = m.inForce == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.inForce, ClusterMap.read); break;
+      case 160: m.restMs = r.uint32(); break;
       case 40: m.resigning = r.bool(); break;
       case 50: m.events.push(readEvent(r, r.enter())); break;
       case 58: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
@@ -5307,9 +5318,10 @@ function writeLeadRequest(w: DirectWriter, m: Message): void {
   if (m.events != null) for (const value of m.events) { w.uint32(50).fork(); writeEvent(w, value); w.ldelim(); }
   if (m.lastSeen != null) { w.uint32(58).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
   if (m.backedUpAtMs != null) w.uint32(64).uint64(m.backedUpAtMs);
+  if (m.restMs != null) w.uint32(160).uint32(m.restMs);
 }
 function readVoteReply(r: StrictReader, outer: number): Message {
-  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [] };
+  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [], wantsRest: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5325,6 +5337,7 @@ function readVoteReply(r: StrictReader, outer: number): Message {
       case 82: m.audit = m.audit == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.audit, readSeal); break;
       case 90: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       case 98: m.alarms.push(r.string()); break;
+      case 160: m.wantsRest = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5345,6 +5358,7 @@ function writeVoteReply(w: DirectWriter, m: Message): void {
   if (m.audit != null) { w.uint32(82).fork(); writeSeal(w, m.audit); w.ldelim(); }
   if (m.lastSeen != null) { w.uint32(90).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
   if (m.alarms != null) for (const value of m.alarms) w.uint32(98).string(value);
+  if (m.wantsRest != null) w.uint32(160).bool(m.wantsRest);
 }
 function readConfirmRequest(r: StrictReader, outer: number): Message {
   const m: Message = { mapGeneration: 0, mapVersion: 0 };

@@ -8,6 +8,7 @@ import type { Client } from "../../../client/client.ts";
 import { watchedVersionOf } from "../../../client/files/watch.ts";
 import type { FileVersion, WatchEvent, WatchedVersion } from "../../../client/types.ts";
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
+import { routinePause } from "../../../core/base/concurrency/rest.ts";
 import { again, backoff, NEVER_GIVE_UP, retry } from "../../../core/base/concurrency/retry.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
@@ -172,7 +173,8 @@ export class BucketNotifier {
       missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the webhook refused the object`),
     };
     for (let rounds = 0; !signal.aborted; rounds = this.#refused.size === 0 ? 0 : rounds + 1) {
-      await pause(timers, backoffMs(random, FIRST_ROUND_MS, rounds, RETRY_MS_MAX), signal);
+      const pauseMs = backoffMs(random, FIRST_ROUND_MS, rounds, RETRY_MS_MAX);
+      await (this.#refused.size === 0 ? routinePause(this.#parts.runtime, pauseMs, signal) : pause(timers, pauseMs, signal));
       for (const { key } of this.#refused.list()) {
         if (signal.aborted) return;
         await this.#refused

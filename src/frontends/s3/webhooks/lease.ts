@@ -1,6 +1,9 @@
 /**
  * The lease (buckets/lease.ts) that decides which gateway notifies a webhook. A gateway that takes over resumes at the last
  * stored position, so the webhook may get some notifications twice, but it misses none.
+ *
+ * A resting gateway that has no progress to store renews the lease rarely, and says so in the register. Another gateway that
+ * waits for the lease objects there. The holder then renews it as usual, so a takeover is as quick as ever.
  */
 
 import type { Client } from "../../../client/client.ts";
@@ -16,14 +19,18 @@ import { json, StoredValue } from "../../buckets/stored-value.ts";
 /** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
 const EXAMPLES_MAX = 3;
 
+/** How often a resting gateway renews the lease. `qdfs doctor` takes a holder to have ended after twice this time. */
+const RESTING_RENEW_MS = 30_000;
+
 interface Stored {
   readonly gateway: string;
+  readonly pace?: string | undefined;
   readonly places: ProgressByBucket;
 }
 
 const CODEC: LeaseCodec<Stored> = {
   holderOf: ({ gateway }) => gateway,
-  withHolder: ({ places }, gateway) => ({ gateway, places }),
+  withHolder: ({ places, pace }, gateway) => ({ gateway, places, pace }),
 };
 
 export class WebhookLease {
@@ -47,8 +54,9 @@ export class WebhookLease {
       try {
         await prepare?.();
         const found = await this.#lease.read();
-        const stored = await this.#lease.tryAcquire(found, found?.value ?? { gateway: "", places: {} });
+        const stored = await this.#lease.tryAcquire(found, { gateway: "", places: found?.value.places ?? {} });
         if (stored !== undefined) return stored.places;
+        if (found?.value.pace === "resting") await this.#lease.amend(found, { ...found.value, pace: "awaited" });
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
         if (!hasFailed) log.warn("a webhook cannot be notified now", { register: this.#register, error });
@@ -60,14 +68,30 @@ export class WebhookLease {
 
   /** As `Lease.whileHeld`. `places` returns the progress to store. */
   whileHeld(work: (lost: AbortSignal) => Promise<void>, places: () => ProgressByBucket): Promise<void> {
-    return this.#lease.whileHeld(work, { progress: () => ({ places: places() }) });
+    const { clock, rest } = this.#runtime;
+    let last = { text: "", atMs: 0 };
+    const renew = async (): Promise<void> => {
+      const progress = places();
+      const now = { text: JSON.stringify(progress), atMs: clock.monotonicMs() };
+      const isResting = rest?.isResting === true && now.text === last.text;
+      if (isResting && now.atMs - last.atMs < RESTING_RENEW_MS && (await this.#isUnawaited())) return;
+      const paceOf = ({ pace }: Stored) => (pace === "awaited" ? pace : isResting ? "resting" : undefined);
+      await this.#lease.update((before) => ({ ...before, places: progress, pace: paceOf(before) }));
+      last = now;
+    };
+    return this.#lease.whileHeld(work, { progress: () => ({ places: places() }), renew });
+  }
+
+  async #isUnawaited(): Promise<boolean> {
+    const stored = (await this.#lease.read())?.value;
+    return this.#lease.isHeldIn(stored) && stored.pace === "resting";
   }
 }
 
 function webhookRegister(client: Client, webhook: string): StoredValue<Stored> {
   return new StoredValue<Stored>(client, webhookName(webhook), {
     ...json(StoredLease, "the state of a webhook"),
-    encode: ({ gateway, places }) => encodeLease(gateway, places, client.map.policy.inlineLimitBytes),
+    encode: ({ gateway, places, pace }) => encodeLease(gateway, places, client.map.policy.inlineLimitBytes, pace),
   });
 }
 
@@ -90,10 +114,10 @@ const SHORTENINGS: readonly ((progress: Progress) => Progress)[] = [
 ];
 
 /** Gateways may not store chunks, so the register is shortened as far as necessary to have at most `bytesMax`. */
-export function encodeLease(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
+export function encodeLease(gateway: string, cursors: ProgressByBucket, bytesMax: number, pace?: string): Uint8Array {
   const places = { ...cursors };
   const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
-  let excessBytes = encode({ gateway, places }).length - bytesMax;
+  let excessBytes = encode({ gateway, places, pace }).length - bytesMax;
   for (const shorten of SHORTENINGS) {
     for (const [bucket, progress] of Object.entries(places)) {
       if (excessBytes <= 0) break;
@@ -102,5 +126,5 @@ export function encodeLease(gateway: string, cursors: ProgressByBucket, bytesMax
       excessBytes -= encode(progress).length - encode(shorter).length;
     }
   }
-  return encode({ gateway, places });
+  return encode({ gateway, places, pace });
 }

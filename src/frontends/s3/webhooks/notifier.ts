@@ -1,6 +1,7 @@
 /** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (lease.ts). */
 
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { routinePause } from "../../../core/base/concurrency/rest.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { LineLimit } from "../../../core/base/line-limit.ts";
@@ -71,7 +72,7 @@ export class Notifier {
       this.#buckets = buckets;
       while (!ended.aborted) {
         void buckets.readRules();
-        await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, ended);
+        await routinePause(this.#parts.runtime, LEASE_RENEW_MS, ended);
       }
       this.#buckets = undefined;
       await buckets.end();

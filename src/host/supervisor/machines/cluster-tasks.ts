@@ -4,8 +4,8 @@
  */
 
 import { type Client, connect } from "../../../client/connect.ts";
+import { routinePause } from "../../../core/base/concurrency/rest.ts";
 import { deadline } from "../../../core/base/concurrency/retry.ts";
-import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies } from "../../../core/base/units.ts";
@@ -86,7 +86,7 @@ export class ClusterTasks {
     const startedMs = performance.now();
     let reachedMs = startedMs;
     let isOpen = false;
-    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), POLL_MS))) {
+    for (; !this.#isStopped; await routinePause(this.#options.runtime, POLL_MS)) {
       const isBusy =
         !isOpen ||
         this.#hasPredecessor ||
@@ -94,6 +94,7 @@ export class ClusterTasks {
         servers.hasNewcomers ||
         this.#rounds < this.#awaitedRounds ||
         state.record.copies < copiesFor(this.#options.list);
+      if (isBusy) this.#options.runtime.rest?.use("the machine has a task");
       if (!isBusy && performance.now() - reachedMs < IDLE_MS) continue;
       try {
         const client = await this.#connected(state);

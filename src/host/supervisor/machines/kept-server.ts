@@ -19,6 +19,7 @@ export class KeptServer {
   readonly #path: string;
   readonly #say: (text: string, server?: string) => void;
   readonly #prepare: () => Promise<void>;
+  readonly #onChange: () => void;
   readonly #restarts: RestartLoop;
   #child: ChildServer | undefined;
   #diskId: string | undefined;
@@ -27,8 +28,14 @@ export class KeptServer {
   #failure: QdfsError | undefined;
   #isStopped = false;
 
-  /** Each start waits for `prepare`. */
-  constructor(path: string, say: (text: string, server?: string) => void, prepare: () => Promise<void>) {
+  /** Each start waits for `prepare`. `onChange` is called when the process has ended, and when its next start is due. */
+  constructor(
+    path: string,
+    say: (text: string, server?: string) => void,
+    prepare: () => Promise<void>,
+    onChange: () => void = () => {},
+  ) {
+    this.#onChange = onChange;
     this.#prepare = prepare;
     this.#path = path;
     this.#say = say;
@@ -40,6 +47,7 @@ export class KeptServer {
       policy: { ...RESTARTS, isFinal: (failure) => isFinal(failure) && !getsNewKeys(failure) },
       start: async () => {
         this.#isDue = true;
+        onChange();
       },
       onRestart: ({ hadStarted, reason, pauseMs }) =>
         say(
@@ -97,6 +105,7 @@ export class KeptServer {
       this.#child = undefined;
       this.#failure = failure;
       this.#isDue = false;
+      this.#onChange();
       if (how === undefined) this.#restarts.failed(failure);
       else this.#restarts.exited(how, failure);
     };
@@ -133,6 +142,7 @@ export class KeptServer {
     this.#isDue = false;
     await child.stop();
     this.#isDue = true;
+    this.#onChange();
   }
 
   /** Ends the process permanently. */

@@ -98,7 +98,9 @@ export class MachineServers {
     const mayChange = (one: ServerDirectory): boolean => !isMember(one) || !this.#serverOf(one).isRunning;
     const hasSuperNode = ({ path, superNode }: Directory): boolean =>
       isMember(superNode) || path === this.#state.record.superNodeIn;
-    this.#state.inspect((one) => one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode)));
+    const isChosen = (one: Directory): boolean =>
+      one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode));
+    this.#state.inspect(isChosen, this.#options.runtime.rest?.isResting);
     const usable = this.#usable();
     this.#watchDisks();
     const superNode = this.#superNodeAmong(usable);
@@ -500,7 +502,8 @@ export class MachineServers {
   }
 
   #serverOf({ place, path }: ServerDirectory): KeptServer {
-    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.persist());
+    const wake = (): void => this.#options.runtime.rest?.use("a server has ended, or is due to start");
+    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.persist(), wake);
     this.#servers.set(place, server);
     return server;
   }

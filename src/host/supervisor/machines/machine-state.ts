@@ -8,6 +8,8 @@ import type { MachineRecord } from "./machine-record.ts";
 
 /** How often the directories of running servers are inspected. */
 const WATCH_MS = 2_000;
+/** The same while the machine rests. Running servers notice an unmounted disk sooner by themselves, and their end wakes it. */
+const RESTING_WATCH_MS = 60_000;
 /** An inspection sends dozens of requests to a NAS. Its running servers notice a lost or stalled volume sooner by themselves. */
 const REMOTE_WATCH_MS = 300_000;
 /** How long a command on this machine waits for the disks, and for the record on a new one. It gives up after CONNECT_MS. */
@@ -65,10 +67,10 @@ export class MachineState {
   }
 
   /** Takes over the results of earlier inspections, and begins new ones: of the chosen directories, and now and then of all. */
-  inspect(isChosen: (directory: Directory) => boolean): void {
+  inspect(isChosen: (directory: Directory) => boolean, isResting = false): void {
     this.#isServing = true;
     this.#adopt();
-    const isAll = performance.now() - this.#watchedMs >= WATCH_MS;
+    const isAll = performance.now() - this.#watchedMs >= (isResting ? RESTING_WATCH_MS : WATCH_MS);
     if (isAll) this.#watchedMs = performance.now();
     const isRemoteDue = performance.now() - this.#remoteWatchedMs >= REMOTE_WATCH_MS;
     if (isRemoteDue) this.#remoteWatchedMs = performance.now();

@@ -5,7 +5,7 @@
  */
 import { Agent } from "node:http";
 import { isDeepStrictEqual } from "node:util";
-import { untilNextTickMs } from "../../../core/base/concurrency/sleep.ts";
+import { routinePause } from "../../../core/base/concurrency/rest.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { isWildcard } from "../../../core/cluster/map/hosts.ts";
@@ -88,6 +88,7 @@ export class Machine {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#options.runtime.rest?.use("the machine stops");
     for (const close of this.#closePorts) close();
     await Promise.all([this.#entering.stop(), this.#member?.servers.stop(), this.#tasks?.stop()]);
     await this.#member?.state.persist();
@@ -101,6 +102,7 @@ export class Machine {
 
   /** @throws QdfsError CLUSTER_WAITING, or why the step has failed */
   async #repair(request: RepairRequest): Promise<void> {
+    this.#options.runtime.rest?.use("a command");
     if (this.#member === undefined && request.step === "renumber") return this.#entering.confirm(request.renames);
     if (this.#member === undefined) throw new QdfsError("CLUSTER_WAITING", "this machine is not a member of a cluster yet");
     const { state, servers } = this.#member;
@@ -138,7 +140,7 @@ export class Machine {
     // A kept connection may have broken. Its machine then seems silent for one round, from which nothing is concluded.
     const kept = new Agent({ keepAlive: true });
     this.#closePorts.push(() => kept.destroy());
-    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), WATCH_MS))) {
+    for (; !this.#isStopped; await routinePause(this.#options.runtime, WATCH_MS)) {
       const answers = await ask(superNodeMachines(this.#options.list), kept);
       refuseIfGivenUp(state, answers);
       await this.#adoptRenames({ state, servers }, renamesIn(answers, state.record.clusterId));
@@ -190,6 +192,6 @@ export class Machine {
   }
 
   async #keepServers({ servers }: Member): Promise<void> {
-    for (; !this.#isStopped; await Bun.sleep(untilNextTickMs(performance.now(), POLL_MS))) servers.startMembers();
+    for (; !this.#isStopped; await routinePause(this.#options.runtime, POLL_MS)) servers.startMembers();
   }
 }

@@ -19,8 +19,10 @@ import { type Machines, type ServerCommand, startMachines } from "../stores/thre
 const [SMALL, LARGE] = [putAndGet(4 * KIB, 32), putAndGet(32 * MIB, 3)];
 const LOADS = [putAndGet(4 * KIB, 1)[0], ...SMALL, ...putAndGet(MIB, 16), ...LARGE];
 const DEGRADED_LOADS = [...SMALL, LARGE[1]];
-/** The stores get this long to come to rest, and to notice a failure. The idle cost is measured for as long. */
-const REST_MS = 10_000;
+/** The stores get this long to notice a failure. */
+const NOTICE_MS = 10_000;
+/** The stores get this long to finish their background work and come to rest. The idle cost is measured for as long. */
+const IDLE_MS = 60_000;
 
 export const cluster: Section<"rounds" | "seconds"> = {
   summary: "three machines in network namespaces beside a distributed MinIO",
@@ -28,20 +30,20 @@ export const cluster: Section<"rounds" | "seconds"> = {
   programs: [MINIO],
   needsNamespaces: true,
   async measure(scratch, settings) {
-    const restMs = settings.quick ? REST_MS / 5 : REST_MS;
+    const [noticeMs, idleMs] = settings.quick ? [NOTICE_MS / 5, NOTICE_MS / 5] : [NOTICE_MS, IDLE_MS];
     const network = scratch.cleanup.adopt(new NamespaceNetwork(say), (opened) => opened.close());
     const cleanup = scratch.cleanup.use(new AsyncDisposableStack());
     const sides = await startClusters({ ...scratch, cleanup }, network, "http");
     for (const { client } of sides) await prepare(client, LOADS);
-    await Bun.sleep(restMs);
+    await Bun.sleep(idleMs);
     const costs = new Figures();
-    await Promise.all(sides.map((side) => measureIdle(side, restMs, costs)));
+    await Promise.all(sides.map((side) => measureIdle(side, idleMs, costs)));
 
     const comparison = new Comparison(scratch.data, scheduleOf("cluster", settings));
     await comparison.measure(sides, LOADS);
     for (const { name, pids } of sides) costs.note("memory after the loads, MiB", name, memoryMib(pids()));
     const survivors = sides.map((side) => side.loseOne());
-    await Bun.sleep(restMs);
+    await Bun.sleep(noticeMs);
     await comparison.measure(survivors, DEGRADED_LOADS, "with one machine down, ");
     await cleanup.disposeAsync();
 

@@ -148,5 +148,5 @@ async function costsOf(server: Server, { dataDir }: Setup, mib: number, duration
   if (scrub !== undefined)
     for (const pass of ["first", "second"])
       await note(`${pass} scrub of ${formatRoundSize(LARGE_BYTES)}`, () => scrub().then(() => largeBytes / LARGE_BYTES));
-  return rows.set("idle, % of a core", 100 * idleShare);
+  return rows.set("between requests, % of a core", 100 * idleShare);
 }

@@ -19,8 +19,8 @@ import { MINIO, WITHOUT_SCANNER } from "./minio.ts";
 import type { CODE } from "./qdfs.ts";
 
 const REPLACE_MS = 60 * 60_000;
-/** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to eight DataNodes, and their HTTP. */
-export const PORT_OFFSETS = [80, 100, ...[101, 102, 103, 104, 105, 106, 107, 108].flatMap((offset) => [offset, offset + 80])];
+/** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to twelve DataNodes, and their HTTP. */
+export const PORT_OFFSETS = [80, 100, ...Array.from({ length: 12 }, (_, index) => [101 + index, 181 + index]).flat()];
 const COMMAND_POLL_MS = 1000;
 
 /** Undefined stands for whole copies. */

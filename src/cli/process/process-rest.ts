@@ -1,0 +1,16 @@
+/** The rest of this process, for the periodic checks that begin before the server has its runtime. */
+import { Rest } from "../../core/base/concurrency/rest.ts";
+import type { Runtime } from "../../core/ports.ts";
+
+let rest: Rest | undefined;
+
+/** Undefined if this process does not rest. */
+export function processRest(): Rest | undefined {
+  return rest;
+}
+
+/** The same runtime, with the one `Rest` of this process. */
+export function withRest(runtime: Runtime, needsNoConsent: boolean): Runtime {
+  rest ??= new Rest({ ...runtime, needsNoConsent });
+  return { ...runtime, rest };
+}
