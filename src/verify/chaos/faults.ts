@@ -23,6 +23,7 @@ export const FAULTS = {
   "database-rot":
     "a page in the database of a stopped DataNode is damaged, and restored if the node refuses to start; only on request",
   clock: "the wall clock of a server, or of the clients, jumps by up to a year",
+  rest: "the load pauses until the cluster rests, and the next fault hits the resting cluster",
 } as const satisfies Record<string, string>;
 
 export type FaultKind = keyof typeof FAULTS;
@@ -64,8 +65,11 @@ export interface FaultPlanOptions {
   readonly impossible: ReadonlySet<FaultKind>;
 }
 
+/** Rests take long, so they come at regular intervals instead. */
+type DrawnKind = Exclude<FaultKind, "rest">;
+
 /** How often each kind is drawn, relative to the others. */
-const SHARES: Readonly<Record<FaultKind, number>> = {
+const SHARES: Readonly<Record<DrawnKind, number>> = {
   kill: 20,
   "kill-supernode": 6,
   "kill-gateway": 16,
@@ -92,6 +96,8 @@ const SHORT_MS_MAX = 2_200;
 const LONG_MS_MIN = 4_000;
 const LONG_MS_MAX = 8_000;
 const LONG_SHARE = 0.1;
+/** Between two rests lie this many faults for each other kind. With all kinds, that is about 45 s. */
+const DRAWS_PER_KIND = 2;
 const DELAY_MS_MAX = 250;
 const CLOCK_JUMPS_MS = [50, 2_000, 60_000, 3_600_000, 86_400_000, 365 * 86_400_000];
 
@@ -100,17 +106,24 @@ export function* planFaults(random: Random, options: FaultPlanOptions): Generato
   const kinds = options.kinds.filter((kind) => possible(kind, options));
   assert(kinds.length > 0, "a plan has at least one kind of fault");
   const pick = picker(random);
+  const drawn = kinds.filter((kind) => kind !== "rest");
   for (;;) {
-    const kind = drawKind(kinds, random);
-    const afterMs = PAUSE_MS_MIN + random.unit() * (PAUSE_MS_MAX - PAUSE_MS_MIN);
-    yield {
-      kind,
-      afterMs,
-      servers: drawServers(kind, options, random, pick),
-      lastsMs: drawLength(random),
-      amountMs: drawAmount(kind, random, pick),
-    };
+    for (let count = 0; count < DRAWS_PER_KIND * drawn.length; count += 1) yield drawFault(drawn, options, random, pick);
+    if (kinds.includes("rest"))
+      yield { kind: "rest", afterMs: PAUSE_MS_MAX, servers: [], lastsMs: drawLength(random), amountMs: 0 };
   }
+}
+
+function drawFault(kinds: readonly DrawnKind[], options: FaultPlanOptions, random: Random, pick: Pick): Fault {
+  const kind = drawKind(kinds, random);
+  const afterMs = PAUSE_MS_MIN + random.unit() * (PAUSE_MS_MAX - PAUSE_MS_MIN);
+  return {
+    kind,
+    afterMs,
+    servers: drawServers(kind, options, random, pick),
+    lastsMs: drawLength(random),
+    amountMs: drawAmount(kind, random, pick),
+  };
 }
 
 /** True if the cluster has what this kind of fault needs. */
@@ -132,7 +145,7 @@ function picker(random: Random): Pick {
   };
 }
 
-function drawKind(kinds: readonly FaultKind[], random: Random): FaultKind {
+function drawKind(kinds: readonly DrawnKind[], random: Random): DrawnKind {
   let left = random.unit() * kinds.reduce((sum, kind) => sum + SHARES[kind], 0);
   for (const kind of kinds) {
     left -= SHARES[kind];
@@ -141,7 +154,7 @@ function drawKind(kinds: readonly FaultKind[], random: Random): FaultKind {
   return kinds[0] ?? "kill";
 }
 
-function drawServers(kind: FaultKind, options: FaultPlanOptions, random: Random, pick: Pick): readonly ServerName[] {
+function drawServers(kind: DrawnKind, options: FaultPlanOptions, random: Random, pick: Pick): readonly ServerName[] {
   const { supernodes, nodes, gateways, rotting, fillable } = options;
   switch (kind) {
     case "kill":

@@ -3,6 +3,7 @@
  * (killed, suspended or damaged). Faults of links, disks and clocks are independent of that.
  */
 
+import { REST_AFTER_MS } from "../../core/base/concurrency/rest.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { formatDuration } from "../../core/base/units.ts";
@@ -13,6 +14,9 @@ import type { Fault, FaultKind, ServerName } from "./faults.ts";
 /** If a server does not start, try again at this interval, and give up after START_TIMEOUT_MS. */
 const START_AGAIN_MS = 500;
 const START_TIMEOUT_MS = 60_000;
+/** The load goes on if the cluster does not rest within this time, as while a DataNode is held back or is being repaired. */
+const REST_TIMEOUT_MS = 3 * REST_AFTER_MS;
+const REST_LOOK_MS = 500;
 
 export interface NemesisPorts {
   readonly cluster: ClusterUnderTest;
@@ -34,6 +38,7 @@ export class Nemesis {
   readonly #clockShiftMs = new Map<ServerName, number>();
   readonly #bugs: unknown[] = [];
   #ending = false;
+  #pausesLoad = false;
   readonly #wakers = new Set<() => void>();
 
   constructor(ports: NemesisPorts) {
@@ -50,17 +55,49 @@ export class Nemesis {
     return this.#bugs.length > 0;
   }
 
+  /** While it returns true, the load must begin no operation, so that the cluster can rest. */
+  readonly pausesLoad = (): boolean => this.#pausesLoad;
+
   /** Applies faults until `heal` is called. */
   async run(plan: Iterator<Fault, never>): Promise<void> {
     while (!this.#ending) {
       const fault = plan.next().value;
       await this.#sleep(fault.afterMs);
-      if (this.#ending) return;
-      const active = this.#begin(fault)
-        .catch((error) => void this.#bugs.push(error))
-        .finally(() => this.#active.delete(active));
-      this.#active.add(active);
+      if (fault.kind === "rest") await this.#rest(fault, plan.next().value);
+      else this.#apply(fault);
     }
+  }
+
+  #apply(fault: Fault): void {
+    if (this.#ending) return;
+    const active = this.#begin(fault)
+      .catch((error) => void this.#bugs.push(error))
+      .finally(() => this.#active.delete(active));
+    this.#active.add(active);
+  }
+
+  /** Pauses the load until the cluster rests, and for a while after the next fault has begun. */
+  async #rest(fault: Fault, next: Fault): Promise<void> {
+    const { runtime, say } = this.#ports;
+    this.#pausesLoad = true;
+    await Promise.all(this.#active);
+    const untilMs = runtime.clock.monotonicMs() + REST_TIMEOUT_MS;
+    let isResting = false;
+    while (!isResting && !this.#ending && runtime.clock.monotonicMs() < untilMs) {
+      isResting = await this.#isResting();
+      await this.#sleep(REST_LOOK_MS); // the DataNodes follow with their next heartbeat
+    }
+    if (isResting) this.#count(fault, "the load has paused, and the cluster rests");
+    else if (!this.#ending) say(`the load has paused, but the cluster is still at work after ${formatDuration(REST_TIMEOUT_MS)}`);
+    this.#apply(next);
+    await this.#sleep(fault.lastsMs);
+    this.#pausesLoad = false;
+  }
+
+  async #isResting(): Promise<boolean> {
+    const { cluster } = this.#ports;
+    const texts = await Promise.all(cluster.supernodes.map((name) => cluster.metrics(name)));
+    return texts.every((text) => /^qdfs_resting 1$/m.test(text ?? ""));
   }
 
   /** Stops applying faults and reverts the current ones. Resolves when all servers run without faults. Rejects only on bugs. */
@@ -106,6 +143,8 @@ export class Nemesis {
         return this.#lasting(fault, `links of ${first} slower by ${amountMs} ms ${forMs}`, cluster.delay(first, amountMs));
       case "disk-full":
         return this.#lasting(fault, `disk of ${first} full ${forMs}`, cluster.fillDisk(first));
+      case "rest":
+        return; // the cluster is resting already
       case "reset":
         cluster.reset(first);
         return this.#count(fault, `all connections of ${first} broken`);

@@ -46,13 +46,13 @@ export class RecodingSchedule {
   }
 
   /** Changes the scheme from time to time, until `isOver`. All schemes survive as many losses as the run's code. */
-  async run(isOver: () => boolean): Promise<void> {
+  async run(isOver: () => boolean, isPaused: () => boolean = () => false): Promise<void> {
     const { clock, random, timers } = this.#ports.runtime;
     const { k, m } = this.#code;
     for (let isRunCode = true; ; isRunCode = !isRunCode) {
       const untilMs = clock.monotonicMs() + (0.5 + random.unit() / 2) * (isRunCode ? HOLDS_MS_MAX : HOLDS_MS_MAX / 2);
       const other = k > 2 && random.unit() < 0.5 ? { k: 2, m } : COPIES;
-      while (!isOver() && clock.monotonicMs() < untilMs) await sleep(timers, POLL_MS);
+      while (!isOver() && (isPaused() || clock.monotonicMs() < untilMs)) await sleep(timers, POLL_MS);
       if (isOver()) return;
       await this.change(isRunCode ? other : this.#code);
     }

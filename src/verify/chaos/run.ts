@@ -91,7 +91,6 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   const recoding =
     plan.storage && new RecodingSchedule(plan.storage, { client, runtime: { ...runtime, random: random(5) }, say });
   await recoding?.begin();
-  const s3Load = ports.s3 && (await startS3Load(plan, ports.s3, { ...runtime, random: random(7) }));
   const directory = `/chaos/${runtime.random.hex(8)}`;
   const workload = new Workload({
     clients,
@@ -107,6 +106,7 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
     judge.blame(text);
   };
   const nemesis = new Nemesis({ cluster, runtime, random: random(3), say, blame });
+  const s3Load = ports.s3 && (await startS3Load(plan, ports.s3, { ...runtime, random: random(7) }, nemesis.pausesLoad));
   let [loadOver, healed] = [false, false];
   const startedMs = runtime.clock.monotonicMs();
   const faulting = nemesis.run(planFaults(random(4), options));
@@ -117,8 +117,12 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
 
   // Operations that were due during an outage are not made up for.
   const over = () => stopped() || nemesis.broken || runtime.clock.monotonicMs() - startedMs >= plan.durationMs;
-  const load = drive({ ...plan, inFlight: 1 }, { ...runtime, stopped: over }, (number) => workload.operation(number));
-  await Promise.all([load, recoding?.run(over)]);
+  const load = drive(
+    { ...plan, inFlight: 1 },
+    { ...runtime, stopped: over },
+    async (number) => nemesis.pausesLoad() || (await workload.operation(number)),
+  );
+  await Promise.all([load, recoding?.run(over, nemesis.pausesLoad)]);
   workload.finish();
   say("the load has ended; all faults are being reverted");
   await nemesis.heal();

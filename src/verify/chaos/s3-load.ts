@@ -29,6 +29,7 @@ export async function startS3Load(
   plan: ChaosPlan,
   { service, record, progress }: S3LoadPorts,
   runtime: Runtime,
+  paused?: () => boolean,
 ): Promise<S3Load> {
   const support = await probeS3(service, runtime);
   const chunked = plan.storage ? codedContents(plan.storage).sizesBytes : [INLINE_BYTES_MAX + 1];
@@ -39,6 +40,7 @@ export async function startS3Load(
     keys: CONTENDED_KEYS,
     durationMs: Number.POSITIVE_INFINITY,
     stopped: () => isOver,
+    paused,
     sizeBytes: () => chunked[Math.floor((runtime.random.unit() / CHUNKED_SHARE) * chunked.length)] ?? SMALL_BYTES,
     runtime,
     support,

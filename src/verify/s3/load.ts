@@ -45,6 +45,8 @@ export interface LoadOptions {
   readonly durationMs: number;
   readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly stopped: () => boolean;
+  /** While it returns true, the random load begins no request. */
+  readonly paused?: (() => boolean) | undefined;
   /** Draws the size of a content. The check adds a few bytes to make it unique. */
   readonly sizeBytes?: (() => number) | undefined;
   readonly progress?: ((text: string) => void) | undefined;
@@ -106,6 +108,7 @@ export class Load {
     const roundsMin = ROUNDS_PER_FEATURE_MIN * this.#features.length;
     const isDue = () => runtime.clock.monotonicMs() < endMs || (responds && this.rounds.length <= roundsMin);
     while (!stopped() && isDue() && this.#recorded < RECORDED_MAX) {
+      while (this.#options.paused?.()) await sleep(runtime.timers, FAILURE_PAUSE_MS);
       const round = this.#currentRound();
       const caller = { client, endpoint: this.#pick(endpoints) };
       const { status } = await this.#perform(caller, this.#stepOf(client, round.feature), this.#pick(round.keys), round);

@@ -55,6 +55,8 @@ class FakeCluster implements ClusterUnderTest {
   delay = () => this.#stands();
   fillDisk = () => this.#stands();
   reset(): void {}
+  rests = true;
+  metrics = async () => `qdfs_resting ${Number(this.rests)}\n`;
 
   damageChunk(): string {
     this.damaged++;
@@ -128,6 +130,32 @@ test("every fault of a long run is undone, and each kind occurs", async () => {
   expect(Object.keys(nemesis.counts()).sort()).toEqual([...KINDS].sort());
   expect(Object.values(nemesis.counts()).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(600);
   expect(blamed).toEqual([]);
+});
+
+test("a rest pauses the load until the cluster rests, and the next fault hits it then", () => {
+  const { runtime, cluster, nemesis } = scene();
+  const at = { afterMs: 10, servers: ["dn-1"], lastsMs: 2_000, amountMs: 0 };
+  cluster.rests = false;
+  void nemesis.run(only({ ...at, kind: "rest" }, { ...at, kind: "freeze" }));
+  runtime.advance(12_000);
+  expect([nemesis.pausesLoad(), cluster.frozen.size]).toEqual([true, 0]);
+  cluster.rests = true;
+  runtime.advance(1_100);
+  expect([nemesis.pausesLoad(), cluster.frozen.size]).toEqual([true, 1]);
+  runtime.advance(2_000);
+  expect(nemesis.pausesLoad()).toBe(false);
+  expect(nemesis.counts()).toEqual({ freeze: 1, rest: 1 });
+});
+
+test("the load goes on if the cluster does not come to rest, and no rest is counted", () => {
+  const { runtime, cluster, nemesis, said } = scene();
+  const at = { afterMs: 10, servers: ["dn-1"], lastsMs: 2_000, amountMs: 0 };
+  cluster.rests = false;
+  void nemesis.run(only({ ...at, kind: "rest" }, { ...at, kind: "freeze" }));
+  runtime.advance(40_000);
+  expect(nemesis.pausesLoad()).toBe(false);
+  expect(nemesis.counts()).toEqual({ freeze: 1 });
+  expect(said[0]).toContain("still at work");
 });
 
 test("a process has one fault at a time, and a second one is skipped", async () => {
