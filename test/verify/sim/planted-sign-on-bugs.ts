@@ -22,10 +22,15 @@ export const SIGN_ON_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     ["no-authorized-party", "Keycloak's access tokens are refused", "|| azp === clientId", ""],
     ["no-expiry", "an expired token passes", "nowMs >= exp * 1_000", "nowMs >= exp * 1_000_000"],
   ),
+  bugs("iam/fetch-within-origin", "provider", [
+    "follows-redirects",
+    "a redirect chooses an address",
+    'redirect: "manual"',
+    'redirect: "follow"',
+  ]),
   bugs(
     "iam/oidc/provider",
     "provider",
-    ["follows-redirects", "a redirect chooses an address", 'redirect: "manual"', 'redirect: "follow"'],
     ["fetch-for-each-token", "strangers can flood the provider", "REFETCH_MS = 30_000", "REFETCH_MS = 0"],
     ["outage-drops-keys", "a short outage locks pods out", "KEYS_USABLE_MS = DAY_MS", "KEYS_USABLE_MS = KEYS_FRESH_MS"],
   ),
