@@ -72,5 +72,5 @@ test.if(LONG)("a put is one trace from the client to the disks, and the logs nam
 
   await cluster.node(0).stop("SIGTERM");
   const last = cluster.node(0).stderr().trim().split("\n").at(-1) ?? "";
-  expect(JSON.parse(last)).toMatchObject({ level: "info", message: "qdfs datanode dn-1: SIGTERM, draining" });
+  expect(JSON.parse(last)).toMatchObject({ level: "info", message: "qdfs datanode dn-1: SIGTERM, stopping" });
 });

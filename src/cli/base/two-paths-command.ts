@@ -17,11 +17,12 @@ import { isDirectory } from "../../host/sync/existence.ts";
 import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
 import { checkMoment } from "../flags/at-flag.ts";
 import { followLinks } from "../locations/links.ts";
-import { warnOfLocalPath } from "../locations/local-lookalike.ts";
+import { warnOfLocalPath, warnOfNewFolder } from "../locations/local-lookalike.ts";
 import type { Moment } from "../locations/moment.ts";
 import type { NamedPaths } from "../locations/named-paths.ts";
 import { openMoment } from "../locations/open-moment.ts";
 import { expandPatterns, typedItems } from "../locations/patterns.ts";
+import { aimAtSameCluster } from "../locations/same-cluster.ts";
 import { TargetClaims } from "../locations/target-claims.ts";
 import { checkTargetOfMatch, parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
 import type { Paths } from "../locations/top-directory.ts";
@@ -64,8 +65,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
   /** The time as of which A is read. Undefined means now. */
   protected moment: Moment | undefined;
 
-  /** Whether an argument began with the name of a cluster, which shows that the user does not mean the local disk. */
-  #namesCluster = false;
+  /** Undefined if no argument began with the name of a cluster. */
+  #named: NamedPaths | undefined;
 
   /** What happens to the files, for messages. */
   protected abstract readonly participle: "copied" | "moved";
@@ -103,7 +104,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
 
   override setNamedPaths(named: NamedPaths | undefined): void {
     super.setNamedPaths(named);
-    this.#namesCluster = named !== undefined;
+    this.#named = named;
   }
 
   override async run(output: Output): Promise<Exit> {
@@ -115,7 +116,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
     checkMoment(this.typedMoment);
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
-      if (!this.#namesCluster) await warnOfLocalPath(client, output, this.from, this.to);
+      await this.#warnOfLocalPaths(client, output);
       const moment = await openMoment(client, output, this.typedMoment);
       this.moment = moment;
       const sources = await expandPatterns(client, output, named, moment && ((directory) => moment.names(directory)));
@@ -135,6 +136,19 @@ export abstract class TwoPathsCommand extends WriteCommand {
         await this.#carryAny(job, from, to, isNoDirectory);
       });
     });
+  }
+
+  async #warnOfLocalPaths(client: Client, output: Output): Promise<void> {
+    const isRecursive = this.refusesDirectory === undefined;
+    const typed = {
+      sources: this.from,
+      target: this.to,
+      isRecursive,
+      at: this.typedMoment,
+      aim: (line: string) => aimAtSameCluster(line, this),
+    };
+    if (this.#named === undefined) await warnOfLocalPath(client, output, typed);
+    else if (this.#named.hasBareTarget) await warnOfNewFolder(client, output, typed);
   }
 
   async #isFile(client: Client, path: Path): Promise<boolean> {

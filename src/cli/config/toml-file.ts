@@ -16,6 +16,8 @@ const HINTS = [
 /** Strings and comments, which may contain any of the other tokens. */
 const OPAQUE = /"""(?:\\[\s\S]|[^\\])*?(?:"{3,5}|$)|'''[\s\S]*?(?:'{3,5}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\n]*/;
 const TOKENS = tokensWith(/[[\]{}\n.,=]/);
+/** Text that is copied from a web page or a chat often has no-break or invisible spaces, which TOML allows only in strings. */
+const SPACES = tokensWith(/[\u00a0\u2000-\u200b\u202f\u3000]/);
 /** A bare key is matched together with the sign after it, so it never looks like a number. */
 const WORDS = tokensWith(/[\w+.:-]+(?:[ \t]*[=.])?/);
 const NUMBER = /^[+-]?(?:\d[\d_]*(?:\.[\d_]+)?(?:e[+-]?[\d_]+)?|0[xob][\da-f_]+|inf|nan)$/i;
@@ -40,7 +42,8 @@ export function readTomlFile(file: string): TomlFile {
 }
 
 /** `file` is what errors call the text. @throws QdfsError BAD_USAGE */
-export function parseTomlFile(text: string, file: string): TomlFile {
+export function parseTomlFile(written: string, file: string): TomlFile {
+  const text = written.replace(SPACES, (token) => (/^["'#]/.test(token) ? token : " "));
   requireBounded(text, file);
   let spelled: Table | undefined;
   const quoteNumbers = (): string => text.replace(WORDS, (word) => (NUMBER.test(word) ? `"${word}"` : word));
@@ -64,7 +67,9 @@ export function parseTomlFile(text: string, file: string): TomlFile {
     };
   } catch (error) {
     // Strip the input that the parser quotes in its message, because it may be a secret token.
-    const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
+    const why = messageOf(error)
+      .replace(/^TOML Parse error: |: ".*$/gs, "")
+      .replace(/\(0x[\da-f]{2}\)/i, "a special character");
     const [, hint] = HINTS.find(([mistake]) => lines.some((line) => mistake.test(line))) ?? [];
     throw new QdfsError("BAD_USAGE", `${locationAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
   }

@@ -1,4 +1,5 @@
 /** `qdfs help`: one line for each command. It loads only the list of commands, not the commands. */
+import { andList } from "../../core/base/text.ts";
 import { VERSION } from "../../core/base/version.ts";
 import { type Term, termList, wrap } from "../help/layout.ts";
 import { TOPICS } from "../help/topics.ts";
@@ -11,9 +12,11 @@ const FIRST_STEPS: readonly Term[] = [
   { name: "qdfs ls", text: "list the stored files" },
 ];
 
+const BASICS = ["supernode", "datanode", "put", "get", "ls", "bench"];
+
 /** The commands of the short overview, which must fit in 45 lines. */
 const COMMON: Readonly<Record<string, readonly string[]>> = {
-  Basics: ["supernode", "datanode", "put", "get", "ls", "bench"],
+  Basics: BASICS,
   Files: ["cp", "mv", "rm", "sync", "versions", "restore", "mount"],
   "Servers and S3": ["server", "up", "status", "doctor", "bucket", "user", "backup"],
 };
@@ -51,8 +54,10 @@ export function fullOverview(): string {
     ...wrap(TITLE),
     "",
     USAGE,
-    ...sectionLines([...sections, { title: "Topics of `qdfs help`", entries: TOPICS }]),
     ...firstSteps(),
+    "",
+    `The basic commands are ${andList(BASICS)}.`,
+    ...sectionLines([...sections, { title: "Topics of `qdfs help`", entries: TOPICS }]),
     "",
     MORE,
   ].join("\n");

@@ -36,8 +36,8 @@ export function withAdvice(error: unknown, verb: string, locations: readonly str
 function adviceOn(verb: string, locations: readonly string[]): string | undefined {
   if (TAKE_NO_PATHS.includes(verb)) return undefined;
   if (verb === "cp" && locations.some((location) => parseLocation(location) !== undefined)) return undefined;
-  if (["cp", "mv"].includes(verb) && (locations.slice(0, -1).some(existsSync) || isLocal(locations.at(-1) ?? "")))
-    return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
+  const transfer = verb === "cp" || verb === "mv" ? transferAdvice(verb, locations) : undefined;
+  if (transfer !== undefined) return transfer;
   if (verb === "import" || verb === "storage") return undefined; // a URL, or a code as in EC:2, names no cluster
   if (verb === "find" && locations.some((location) => /[*?]/.test(location)))
     return "`qdfs find --name '*.txt'` finds files by their names";
@@ -51,6 +51,19 @@ function adviceOn(verb: string, locations: readonly string[]): string | undefine
   return inCluster(verb, locations).some(isLocal)
     ? "/ is the top directory of the cluster, and there is no current one"
     : undefined;
+}
+
+/** Says how to upload or download, if one side of cp or mv is local, and the other names no cluster. */
+function transferAdvice(verb: "cp" | "mv", locations: readonly string[]): string | undefined {
+  const [sources, target = ""] = [locations.slice(0, -1), locations.at(-1)];
+  const isUpload = sources.some((source) => isLocal(source) || existsSync(source));
+  if (!isUpload && !isLocal(target)) return undefined;
+  if (verb === "mv") return "mv works within the cluster; `qdfs put` stores local files, and `qdfs get` fetches files";
+  const inCluster = (paths: readonly string[]): string =>
+    shellCommand`${paths.map((path) => `qdfs:${path.startsWith("/") ? "" : "/"}${path}`)}`;
+  if (!isLocal(target)) return `to upload, write the target as ${inCluster([target])}, or use \`qdfs put\``;
+  if (sources.some(isLocal)) return "both sides are local; begin the one in the cluster with qdfs:, as in qdfs:/docs";
+  return `to download, write ${inCluster(sources)} as the source, or use \`qdfs get\``;
 }
 
 /** The arguments that cannot be local. */

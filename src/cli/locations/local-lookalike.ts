@@ -4,20 +4,55 @@ import { dirname, isAbsolute, resolve } from "node:path";
 import type { Client } from "../../client/connect.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { isExact, ROOT } from "../../core/base/path.ts";
-import { shellQuote } from "../../core/base/shell.ts";
+import { shellCommand, shellQuote } from "../../core/base/shell.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
 
-/** Warns about the first argument that looks local. */
-export async function warnOfLocalPath(client: Client, output: Output, sources: readonly string[], target: string): Promise<void> {
+/** The arguments of cp or mv, without the names of clusters. */
+export interface TypedCopy {
+  readonly sources: readonly string[];
+  readonly target: string;
+  readonly isRecursive: boolean;
+  readonly at: string | undefined;
+  /** Makes a suggested command use the same cluster. */
+  readonly aim: (command: string) => string;
+}
+
+/** Warns about the first argument that looks local, in a command whose arguments name no cluster. */
+export async function warnOfLocalPath(client: Client, output: Output, typed: TypedCopy): Promise<void> {
+  const { sources, target, isRecursive, aim } = typed;
   const warn = (word: string, advice: string): void =>
     output.warning(
       `warning: ${shellQuote(word)} looks like a local path, but is taken as a path in the cluster. ${advice}. ` +
         "If you mean the cluster, begin each path with qdfs:",
       { looksLocal: word },
     );
-  for (const source of sources) if (await isLocalPlace(client, source)) return warn(source, "`qdfs put` uploads local files");
-  if (await isLocalTarget(client, sources, target)) warn(target, "`qdfs get` downloads files");
+  const upload = aim(shellCommand`qdfs put ${isRecursive ? ["-r"] : []} ${sources} ${target}`);
+  for (const source of sources) if (await isLocalPlace(client, source)) return warn(source, `To upload, run \`${upload}\``);
+  if (await isLocalTarget(client, sources, target)) warn(target, `To download, run \`${downloadCommand(typed)}\``);
+}
+
+/**
+ * Warns if only the sources name a cluster, as in a download, while the target's directory does not exist on this machine. A
+ * target is plainly in the cluster only if its top directory exists there, and not here.
+ */
+export async function warnOfNewFolder(client: Client, output: Output, typed: TypedCopy): Promise<void> {
+  const { target } = typed;
+  if (output.options.quiet || isExact(target) || target === ROOT) return;
+  const top = /^\/[^/]+/.exec(target)?.[0];
+  if (top !== undefined && !existsSync(top) && (await isDirectory(client, top).catch(ignoreFailure)) !== false) return;
+  output.warning(
+    `warning: nothing is downloaded. ${shellQuote(target)} does not exist on this machine, so it is taken as a path in the ` +
+      `cluster. To download, run \`${downloadCommand(typed)}\``,
+    { looksLocal: target },
+  );
+}
+
+function downloadCommand({ sources, target, isRecursive, at, aim }: TypedCopy): string {
+  const flags = [...(isRecursive ? ["-r"] : []), ...(at === undefined ? [] : ["--at", at])];
+  const get = aim(shellCommand`qdfs get ${flags} ${sources} ${target}`);
+  const parent = dirname(target);
+  return existsSync(parent) || target.startsWith("~/") ? get : `${shellCommand`mkdir -p ${parent}`} && ${get}`;
 }
 
 async function isLocalTarget(client: Client, sources: readonly string[], target: string): Promise<boolean> {

@@ -60,8 +60,8 @@ export interface NamedPaths {
   readonly unnamed?: string | undefined;
   /** Set if one side of `cp` is local. */
   readonly transfer?: "upload" | "download" | undefined;
-  /** A path that is taken as one in the cluster, but may be meant for a local directory that does not exist yet. */
-  readonly doubtful?: string | undefined;
+  /** The last path names no cluster, although another does. It is taken as one in the cluster, but may be meant for a new local directory. */
+  readonly hasBareTarget?: boolean;
 }
 
 /**
@@ -97,12 +97,12 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
     });
 
   const bare = [...flags, "--", ...typed.map((word, index) => (roleAt(index) === "path" && parseLocation(word)?.path) || word)];
-  const doubtful = paths.find((path, index) => locations[index] === undefined && mayBeLocal(path));
-  if (cluster === undefined) return { words: bare, named: { transfer, doubtful } };
+  const hasBareTarget = locations.at(-1) === undefined;
+  if (cluster === undefined) return { words: bare, named: { transfer, hasBareTarget } };
   const unnamed = paths.find((_, index) => locations[index] === undefined);
   const inDefault = paths.find((_, index) => locations[index] !== undefined && locations[index].cluster === undefined);
   const named = flags.some((flag) => CLUSTER_FLAG.test(flag)) ? { cluster } : { cluster, inDefault, unnamed };
-  return { words: [`--cluster=${cluster}`, ...bare], named: { ...named, transfer, doubtful } };
+  return { words: [`--cluster=${cluster}`, ...bare], named: { ...named, transfer, hasBareTarget } };
 }
 
 /** The direction of a `cp` in which all of one side names a cluster, and all of the other side looks local. */
@@ -127,11 +127,6 @@ function refuseName(command: string, word: string, role: Role): void {
   throw new QdfsError("BAD_USAGE", `${command} does not take the name of a cluster in ${shellQuote(word)}`, {
     hint: shellCommand`write ${location.path} ${flag}`,
   });
-}
-
-/** Whether the path is relative, or its top directory exists on this machine. */
-function mayBeLocal(path: string): boolean {
-  return !isExact(path) && (!path.startsWith("/") || existsSync(/^\/[^/]+/.exec(path)?.[0] ?? ""));
 }
 
 /** Whether the path or its directory exists on this machine. The root directory does not count, since every cluster has one. */

@@ -10,6 +10,7 @@ const MEANT_FLAGS = [
   { flag: "--mix", what: "workload", shape: /^(balanced|(read|write)-heavy|state-query)$/ },
   { flag: "--only", what: "operation", shape: /^(put|get)$/ },
   { flag: "--duration", what: "duration", shape: /^\d+[smh]$/ },
+  { flag: "--count", what: "number of operations", shape: /^\d+$/ },
   { flag: "--s3", what: "bucket", shape: /^(https?|s3):\/\/[^@]+$/ },
   { flag: "--quorum", what: "quorum", shape: /^([nwr]=\d|majority|adaptive|(read|write)-optimized)/ },
   { flag: "--supernode", what: "address of the SuperNode", shape: /^[\w.-]+:\d{1,5}$/ },
@@ -26,6 +27,21 @@ const TAKE_VERSIONS: readonly string[] = ["get", "cat", "cp", "diff", "restore",
 export function meantFlag(command: string, word: string, flags: readonly string[]): string | undefined {
   const meant = MEANT_FLAGS.find(({ flag, shape }) => flags.includes(flag) && shape.test(word));
   return meant && `${command} takes the ${meant.what} as a flag: ${shellCommand`${meant.flag} ${word}`}`;
+}
+
+/** What one-letter flags mean in other programs. The first flag that a command has counts. */
+const LONG_FORMS: Readonly<Record<string, readonly string[]>> = {
+  "-d": ["--duration", "--data"],
+  "-n": ["--count", "--limit", "--nodes"],
+  "-p": ["--port"],
+  "-s": ["--size"],
+  "-t": ["--duration"],
+};
+
+/** Says which of the command's `flags` the unknown one-letter `option` seems to stand for. */
+export function longFormAdvice(option: string, flags: readonly string[]): string | undefined {
+  const meant = LONG_FORMS[option]?.find((flag) => flags.includes(flag));
+  return meant && `did you mean ${meant}?`;
 }
 
 /** Says how to set the quorum, if the unknown `option` among the `typed` words is about it. `flags` are the command's own. */

@@ -144,6 +144,12 @@ function otherName(word: string): OtherName | undefined {
 
 /** The error for a command that does not exist. It names the one that does the job. `rest` are the words after the name. */
 export function unknownCommand(name: string, verbs: readonly Verb[], rest: readonly string[] = []): QdfsError {
+  const command = rest.find((word) => verbs.some((verb) => verb.name === word));
+  if (/^--?[a-z]/i.test(name) && command !== undefined) {
+    // The flag's value is not repeated, because it may be a token.
+    const example = shellCommand`qdfs ${command} ${name.replace(/=.*/s, "")}`;
+    return new QdfsError("BAD_USAGE", `flags follow the command, as in \`${example} …\``);
+  }
   if (LEADING_WORDS.includes(name)) {
     const next = verbFirst(rest)[0]?.replace(/^-/, "") ?? "";
     // The other arguments are not repeated, because they may include a token.

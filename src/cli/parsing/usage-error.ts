@@ -3,7 +3,8 @@
 import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { meantFlag, quorumAdvice, substituteAdvice, versionAdvice } from "./meant-flags.ts";
+import { beforeDashes } from "./arguments.ts";
+import { longFormAdvice, meantFlag, quorumAdvice, substituteAdvice, versionAdvice } from "./meant-flags.ts";
 import { nearestOf } from "./nearest.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
@@ -42,10 +43,13 @@ export function asUsageError(
   const foreign = flags.find((flag) => !names.includes(flag) && names.includes(OTHER_FLAGS[flag] ?? ""));
   if (foreign !== undefined) return refused(`${name} has no option ${foreign}: use ${OTHER_FLAGS[foreign]}`);
   const switches = definition?.options.filter((one) => !one.definition.includes(" ")).flatMap((one) => one.definition.split(","));
+  const takesValue = (word: string): boolean => names.includes(word) && !switches?.includes(word);
   const known = [...names, ...(switches ?? []).map((one) => one.replace(/^--/, "--no-"))];
-  const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !known.includes(flag));
-  const lacksValue = (word: string, at: number): boolean =>
-    names.includes(word) && !switches?.includes(word) && (typed[at + 1] ?? "--").startsWith("--");
+  const unknown = beforeDashes(flags).find(
+    (flag, at) =>
+      isUnknown(flag, known) && (flag.startsWith("--") || !(positionals.includes(flag) || takesValue(typed[at - 1] ?? ""))),
+  );
+  const lacksValue = (word: string, at: number): boolean => takesValue(word) && (typed[at + 1] ?? "--").startsWith("--");
   const bare = unknown === undefined ? typed.find(lacksValue) : undefined;
   if (bare !== undefined) return refused(`${bare} needs a value`);
   // The command is known here, so "command not found" means that the arguments do not fit it. An unknown option causes that,
@@ -65,15 +69,23 @@ export function asUsageError(
     return refused(`${name}: ${first.replace(/\.$/, "").replace(/^./, (letter) => letter.toLowerCase())}`);
   if (COPY_ALL.includes(name) && ONLY_SYNC.includes(option))
     return refused(`${name} has no option ${option}: use \`qdfs sync\`, which has it`);
-  const advice = substituteAdvice(name, option) ?? quorumAdvice(option, typed, names) ?? versionAdvice(name, option, typed);
+  const advice =
+    longFormAdvice(option, names) ??
+    substituteAdvice(name, option) ??
+    quorumAdvice(option, typed, names) ??
+    versionAdvice(name, option, typed);
   if (advice !== undefined) return refused(`${name} has no option ${option}: ${advice}`);
   const longNames = names.filter((one) => one.startsWith("--")).map((one) => one.slice(2));
   const near = option.length > 3 ? nearestOf(option.replace(/^-+/, ""), longNames) : undefined;
   if (near !== undefined && `--${near}` !== option) return refused(`${name} has no option ${option}: did you mean --${near}?`);
-  return refused(
-    `${name} has no option ${option}`,
-    option.startsWith("--") ? undefined : "if this is a file name, write it after --",
-  );
+  const mayBeName = !option.startsWith("--") && name !== "bench" && /[<[]/.test(definition?.usage ?? "");
+  return refused(`${name} has no option ${option}`, mayBeName ? "if this is a file name, write it after --" : undefined);
+}
+
+/** Whether the word is a flag that is not among the `known` ones. `-lr` has two flags, and `-name` stands for `--name`. */
+function isUnknown(word: string, known: readonly string[]): boolean {
+  if (!/^--?[a-z]/i.test(word) || known.includes(word) || known.includes(`-${word}`)) return false;
+  return word.startsWith("--") || [...word.slice(1)].some((letter) => !known.includes(`-${letter}`));
 }
 
 /** Names the argument that is missing, or the first surplus one. `usage` has `<REQUIRED>` and `[OPTIONAL]` arguments. */

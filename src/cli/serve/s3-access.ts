@@ -96,6 +96,12 @@ export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): 
   return { endpoint, accessKey, secretKey, region };
 }
 
+/** A URL that people can open, instead of one with a wildcard host such as [::]. */
+export function formatListening(url: string): string {
+  const local = localUrl(url);
+  return local === url ? url : `${local} and this machine's other addresses`;
+}
+
 /**
  * `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log, so a secret that was given
  * to an earlier start is not shown either.
@@ -104,7 +110,7 @@ export function formatAccess({ endpoint, accessKey, secretKey, region }: S3Acces
   const local = localUrl(endpoint);
   const secret = isSecretShown && isGeneratedKey({ accessKey, secretKey }) ? secretKey : "...";
   return [
-    `For S3 clients, at ${endpoint}:`,
+    `For S3 clients, at ${formatListening(endpoint)}:`,
     accessKey === ""
       ? `  qdfs key create --role writer    # prints an access key; the region is ${region}`
       : shellCommand`  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${region}`,

@@ -67,8 +67,8 @@ export async function serveUntilStopped(
   await output.flush();
   const { orphan, why } = await stopped;
   const name = "id" in ready ? `qdfs ${ready.role} ${ready.id}` : `qdfs ${ready.role}`;
-  output.notice(`${name}: ${why}, draining`);
-  const drained = drain().catch((error: unknown) => output.notice(`${name}: error while draining: ${messageOf(error)}`));
+  output.notice(`${name}: ${why}, stopping`);
+  const drained = drain().catch((error: unknown) => output.notice(`${name}: error while stopping: ${messageOf(error)}`));
   await withTimeout(processTimers, orphan ? ORPHAN_DRAIN_MS : DRAIN_MS, drained);
   if (orphan && process.env[PARENT_ENV] === "temporary" && "dataDir" in ready) removeData(ready.dataDir);
   return Exit.DONE;

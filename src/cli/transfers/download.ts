@@ -1,7 +1,7 @@
 /** Downloads files and trees: the work of `qdfs get`, and of `qdfs cp` with a local target. */
 import type { FileAccess } from "../../client/file-access.ts";
 import type { GetOptions } from "../../client/types.ts";
-import { type Exit, QdfsError } from "../../core/base/errors.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { baseName, parseDirectoryPath, parseVersionedPath, ROOT } from "../../core/base/path.ts";
 import { shellQuote } from "../../core/base/shell.ts";
@@ -93,7 +93,11 @@ export class Download {
       const moment = await openMoment(client, output, at);
       const files = await expandPatterns(client, output, wanted, moment && ((directory) => moment.names(directory)));
       requireInto(files.length);
-      if (!this.hasTarget) this.#checkDefaultTargets(output, files);
+      const place = this.hasTarget ? undefined : this.#checkDefaultTargets(files);
+      const sayWhere = (exit: Exit): Exit => {
+        if (place !== undefined && exit === Exit.DONE) output.notice(`downloaded to ${place}`);
+        return exit;
+      };
       const isPrinted = !recursive && (this.local === "-" || isStandardOutput(this.local));
       if (client.lacksAttributes && !isPrinted) {
         makeNewFilesPrivate();
@@ -104,7 +108,7 @@ export class Download {
       const isRenamedFile = recursive && folders && !isInto && first && (await isFileAt(client, first.path, moment));
       if (recursive && !isRenamedFile) {
         const keepsNames = folders ? isInto : this.local.endsWith("/") || files.length > 1;
-        return await this.#getTrees(client, output, files, keepsNames, { get: options, moment });
+        return sayWhere(await this.#getTrees(client, output, files, keepsNames, { get: options, moment }));
       }
       if (isDirectory && !isInto)
         throw new QdfsError("BAD_USAGE", `${shellQuote(this.local)} is a directory, but with -T it must name the new file`);
@@ -112,17 +116,17 @@ export class Download {
       const single = new SingleFiles(client, output, { ...options, moment, keepsExisting, instead: FOR_DIRECTORIES });
       return isPrinted
         ? await forEachItem(output, files, (file) => single.print(file, quorum !== undefined))
-        : await single.save(files, this.local, isInto);
+        : sayWhere(await single.save(files, this.local, isInto));
     });
   }
 
-  /** Says where files go if no target is named. @throws QdfsError BAD_USAGE; LOCAL_FILE if something is there already */
-  #checkDefaultTargets(output: Output, files: readonly { readonly path: Path }[]): void {
+  /** Returns where files go if no target is named. @throws QdfsError BAD_USAGE; LOCAL_FILE if something is there already */
+  #checkDefaultTargets(files: readonly { readonly path: Path }[]): string {
     if (files.some(({ path }) => path === ROOT))
       throw new QdfsError("BAD_USAGE", "/ has no name, so get needs a local directory");
     const targets = files.map(({ path }) => `./${baseName(path)}`);
     if (!this.#request.force) for (const target of targets) refuseExisting(target);
-    output.notice(`downloading to ${targets.length === 1 ? shellQuote(targets.join()) : "the current directory"}`);
+    return targets.length === 1 ? shellQuote(targets.join()) : "the current directory";
   }
 
   /** Directories of the same name are merged. */

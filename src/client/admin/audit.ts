@@ -5,7 +5,7 @@ import { type AuditEntry, entriesIn } from "../../core/access/audit-entry.ts";
 import { isSuperNode } from "../../core/access/server-names.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
-import { isOpen, openCluster } from "../../core/cluster/accounts.ts";
+import { isOpen } from "../../core/cluster/accounts.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import type { ControlConnection } from "../../core/ports.ts";
 import type { AuditedRequests, Seal } from "../../core/wire/messages.ts";
@@ -26,7 +26,10 @@ interface Server {
 /** The SuperNodes come first. @throws QdfsError WRONG_STATE: the cluster is open */
 function serversOf(holder: MapHolder): readonly Server[] {
   const { nodes } = holder.map;
-  if (isOpen(holder.map)) throw openCluster();
+  if (isOpen(holder.map))
+    throw new QdfsError("WRONG_STATE", "this store has no audit log, because only a secure store keeps one", {
+      hint: "to start one, restart the store with --secure (docs/operations/security.md). Without that, --access-log records S3 requests",
+    });
   return [
     ...superNodesOf(holder.map).map(({ number, address }) => ({
       name: superNodeName(number),

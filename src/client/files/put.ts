@@ -182,7 +182,7 @@ function checkOptions({ holder }: PutPorts, { ack, metadata, sizeHintBytes = 0 }
   }
   const { n } = holder.map.policy;
   if (ack !== undefined && (!Number.isInteger(ack) || ack < 1 || ack > n)) {
-    throw new QdfsError("BAD_USAGE", `ack must be 1 … ${n} (the number of replicas), not ${ack}`);
+    throw new QdfsError("BAD_USAGE", `a put cannot wait for ${ack} replicas: it needs at least 1, and each file has ${n}`);
   }
   const metadataBytes = textBytes(metadata ?? {});
   if (metadataBytes > METADATA_BYTES_MAX) {

@@ -4,6 +4,7 @@ import { nodeName } from "../base/ids.ts";
 import type { Column } from "../base/table.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatPhi, formatSize } from "../base/units.ts";
 import { formatCode } from "../cluster/capacity/storage.ts";
+import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
@@ -234,7 +235,10 @@ export function formatGarbage(garbage: Garbage | null | undefined): readonly str
   ];
 }
 
-/** Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. */
+/**
+ * Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. Scripts read the
+ * full table by position, so its columns keep their order.
+ */
 export function nodeColumns(rows: readonly NodeRow[], isBrief = false): readonly Column<NodeRow>[] {
   const zones = rows.some((row) => row.zone !== "");
   const hosts = new Set(rows.map(({ hostId }) => hostId)).size > 1;
@@ -248,13 +252,13 @@ export function nodeColumns(rows: readonly NodeRow[], isBrief = false): readonly
     { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) },
     ...(zones ? [{ title: "zone", cell: (row: NodeRow) => row.zone }] : []),
     ...(hosts ? [{ title: "host", cell: (row: NodeRow) => row.hostId || "?" }] : []),
-    ...(weights ? [{ title: "weight", cell: (row: NodeRow) => `${row.weight}`, right: true }] : []),
+    ...(weights ? detail({ title: "weight", cell: (row) => `${row.weight}`, right: true }) : []),
     { title: isBrief ? "files assigned" : "files", cell: (row) => formatCount(row.files), right: true },
     { title: "bytes", cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)), right: true },
     ...(rows.some(({ shards }) => shards > 0)
       ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
       : []),
-    { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(row.capacityBytes)), right: true },
+    { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(canHoldBytes(row))), right: true },
     ...detail({ title: "home", cell: (row) => formatCount(row.leads), right: true }),
     { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
   ];

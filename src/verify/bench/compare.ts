@@ -3,7 +3,7 @@
  */
 import { medianOf } from "../../core/base/metrics/median.ts";
 import { columnsOf, tableLines } from "../../core/base/table.ts";
-import { formatCount } from "../../core/base/units.ts";
+import { formatCount, formatSize } from "../../core/base/units.ts";
 import type { ResultFigures } from "./result-file.ts";
 
 export interface ComparedFigure {
@@ -63,18 +63,38 @@ export function comparisonLines(
     side("B", b, runsB),
     "",
     ...(conditions.length === 0 ? ["the conditions are the same"] : ["the conditions differ, which also affects the ratios:"]),
-    ...conditions.map(({ condition, a: left, b: right }) => `  ${condition}: A ${left}; B ${right}`),
+    ...conditions.map(({ condition, a: left, b: right }) => `  ${labelOf(condition)}: A ${left}; B ${right}`),
     "",
     ...tableLines(figures.map(rowOf), columns),
-    ...(missing.length === 0 ? [] : ["", `on one side only: ${missing.join(", ")}`]),
+    ...(missing.length === 0 ? [] : ["", `on one side only: ${missing.map(labelOf).join(", ")}`]),
   ];
+}
+
+/** What people read instead of the names of JSON fields. */
+const LABELS: Readonly<Record<string, string>> = {
+  perSec: "ops/s",
+  bytesPerSec: "bytes/s",
+  p999Ms: "p99.9 ms",
+  procs: "processes",
+  inFlight: "operations in flight",
+  ratePerSec: "rate in ops/s",
+  warmUpSec: "warm-up in seconds",
+  durationSec: "duration in seconds",
+  sizeBytes: "mean size in bytes",
+  requestQuorum: "--quorum",
+};
+
+/** `get p99Ms` as `get p99 ms`. */
+function labelOf(name: string): string {
+  return name.replace(/\w+$/, (field) => LABELS[field] ?? field.replace(/Ms$/, " ms"));
 }
 
 /** Figures closer than this count as equal. */
 const SAME_WITHIN = 0.03;
 
 function rowOf({ name, a, b, ratio, lowerIsBetter }: ComparedFigure): readonly string[] {
-  return [name, figureText(a), figureText(b), ratio === null ? "-" : ratio.toFixed(2), judged(ratio, lowerIsBetter)];
+  const text = name.endsWith(" bytesPerSec") ? formatSize : figureText;
+  return [labelOf(name), text(a), text(b), ratio === null ? "-" : ratio.toFixed(2), judged(ratio, lowerIsBetter)];
 }
 
 function judged(ratio: number | null, lowerIsBetter: boolean): string {

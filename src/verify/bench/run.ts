@@ -229,7 +229,7 @@ class Run {
   async #preload(): Promise<void> {
     const { plan, directory } = this.#job;
     if (!needsFiles(plan.mix)) return;
-    this.#ports.progress?.(`writing ${plan.files} files to ${directory}`);
+    this.#ports.progress?.(`writing ${formatMany(plan.files, "file")} to ${directory}`);
     await forAllFiles(
       plan.files,
       () => this.#stopped(),

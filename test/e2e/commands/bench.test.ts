@@ -249,7 +249,7 @@ test.if(LONG)("every example of `qdfs help bench` for a cluster runs", async () 
     const shell = Bun.spawn(["bash", "-euo", "pipefail", "-c", short], { cwd: dir.path, env, stdout: "pipe", stderr: "pipe" });
     const [stdout, stderr] = await Promise.all([shell.stdout.text(), shell.stderr.text()]);
     expect([example, await shell.exited, stderr]).toEqual([example, 0, expect.any(String)]);
-    if (example.includes("--compare")) expect(stdout).toMatch(/clients: A 8; B 32.*put p99Ms/s);
+    if (example.includes("--compare")) expect(stdout).toMatch(/clients: A 8; B 32.*put p99 ms/s);
   }
   const page = readFileSync(join(dir.path, "run.html"), "utf8");
   expect(page).toContain("<svg ");

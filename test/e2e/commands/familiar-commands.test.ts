@@ -96,7 +96,7 @@ const UNIX: readonly Row[] = [
   ["mkdir -p /x/y /x", 0, "/x"],
   ["cp -a /backup /x", 0, "2 files"],
   ["cp -r /backup /x/again", 0, "2 files"],
-  ["cp /backup/a.jpg .", 2, "`qdfs get` fetches files"],
+  ["cp /backup/a.jpg .", 2, "to download, write qdfs:/backup/a.jpg as the source"],
   ["mv -f /x/again /x/more", 0, "2 files"],
   ["tree -L 1 /x", 0, "more  (2 files"],
   ["find /x -name *.jpg -type f", 0, "/x/more/a.jpg"],

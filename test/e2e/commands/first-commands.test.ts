@@ -64,7 +64,7 @@ test.if(canRun)("servers without further flags store a file and a directory tree
   expect(directories).toEqual(["datanode-5001", "datanode-5002", "datanode-5003", "supernode-7000"]);
   for (const name of directories) expect(servers).toContain(`/empty/qdfs-data/${name},`);
   expect(servers.match(/dn-\d has joined from 127.0.0.1:500\d/g)).toHaveLength(3);
-  expect(said).toContain("downloading to ./a.txt");
+  expect(said).toContain("downloaded to ./a.txt");
 });
 
 test.if(canRun && LONG)("the README's servers start in reverse order, run the benchmark, and keep their data", async () => {

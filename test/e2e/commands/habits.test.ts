@@ -4,6 +4,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { consistencyFor } from "../../../src/cli/flags/request-quorum.ts";
 import { withoutClusters } from "../../../src/cli/locations/named-paths.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { nodeColumns } from "../../../src/core/views/cluster.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { fails, scratch, startCluster } from "../../support/harness.ts";
 import { withCommandsInProcess } from "../commands-in-process.ts";
@@ -55,7 +57,7 @@ test.each([
   ["cat /stored/a --quorum 3", "more would add nothing"],
   ["cat /stored/a --quorum 1 --consistency strong", "contradicts"],
   ["put LOCAL/tree/a /refused --quorum 1 --ack 2", "contradicts"],
-  ["put LOCAL/tree/a /refused --quorum 3", "number of replicas"],
+  ["put LOCAL/tree/a /refused --quorum 3", "a put cannot wait for 3 replicas"],
   ["cp --dry-run LOCAL/tree/a qdfs:/refused", "nothing was copied"],
   ["cp --dry-run qdfs:/stored/a LOCAL/refused", "nothing was copied"],
   ["cp --at 1h LOCAL/tree/a qdfs:/refused", "--at"],
@@ -104,7 +106,65 @@ test("cp warns if a missing local directory turns a download into a copy within 
   expect(withoutClusters("cp", ["--", "qdfs:/a", "./missing/too/"]).named?.transfer).toBe("download");
 });
 
-test("the doctor suggests backups of the store that it has examined", async () => {
+test.each([
+  ["cp -r qdfs:/stored /new-qdfs-folder", "get -r /stored /new-qdfs-folder`"],
+  ["cp qdfs:/stored/a /newer-qdfs-folder/a", "`mkdir -p /newer-qdfs-folder && qdfs "],
+  ["mv --dry-run qdfs:/stored /newest-qdfs-folder", "get -r /stored /newest-qdfs-folder`"],
+])("`%s` stays in the store, says so, and shows the command that downloads", async (line, command) => {
+  const said = await qdfs(line);
+  expect(said).toContain("nothing is downloaded");
+  expect(said).toContain(command);
+  expect(existsSync(line.split(" ").at(-1))).toBe(false);
+});
+
+test("the download that cp suggests works as it is printed", async () => {
+  const [, directory, get] = /`mkdir -p (\S+) && qdfs (.*)`/.exec(await qdfs("cp -r qdfs:/stored LOCAL/new/folder"));
+  mkdirSync(directory, { recursive: true });
+  await qdfs(get);
+  expect(readFileSync(`${local}/new/folder/a`, "utf8")).toBe("content");
+});
+
+test.each([
+  ["cp ./u.txt /photos/u.txt", "to upload, write the target as qdfs:/photos/u.txt"],
+  ["cp /stored/a ./u.txt", "to download, write qdfs:/stored/a as the source"],
+  ["cp ./a ./b", "both sides are local"],
+  ["--quorum 2 put a.txt", "flags follow the command, as in `qdfs put --quorum …`"],
+  ["-r ls", "`qdfs ls -r …`"],
+  ["bench --mix balanced -n 10", "bench has no option -n: did you mean --count?"],
+  ["bench --mix balanced -x 10", "bench has no option -x"],
+  ["bench 10", "--count 10"],
+  ["bench -c 4", "--clients 4"],
+  ["ls -n 3", "did you mean --limit?"],
+  ["datanode -d x", "did you mean --data?"],
+])("the refusal of `%s` names what helps", async (line, advice) => {
+  expect((await fails(cluster, Exit.USAGE, wordsOf(line))).stderr).toContain(advice);
+});
+
+test.each(["get nope", "get -r nope"])("`%s` announces no download", async (line) => {
+  expect((await fails(cluster, Exit.NOT_FOUND, wordsOf(line))).stderr).not.toContain("download");
+});
+
+test.each(["audit", "audit verify"])("`%s` says that an open store has no audit log", async (line) => {
+  expect((await fails(cluster, 4, wordsOf(line))).stderr).toContain("has no audit log");
+});
+
+test("bench says how to delete the files that it leaves", async () => {
+  const [, remove, directory] = /--cleanup .*: qdfs (.* (\/bench\/\w+))/.exec(await qdfs("bench --count 2 --files 2"));
+  await qdfs(remove);
+  await fails(cluster, Exit.NOT_FOUND, ["ls", directory]);
+  expect(await qdfs("bench --count 2 --files 2 --cleanup")).not.toContain("To delete");
+});
+
+test("status shows the capacity that a DataNode can use, and its weight only among the details", async () => {
+  const [first] = JSON.parse(await qdfs("status --json")).nodes;
+  const row = { ...first, usedBytes: 2 ** 30, capacityBytes: 2 ** 40, freeBytes: 9 * 2 ** 30 + FREE_BYTES_MIN, weight: 257_956 };
+  const cells = (isBrief) => Object.fromEntries(nodeColumns([row], isBrief).map(({ title, cell }) => [title, cell(row)]));
+  expect(cells(true).capacity).toBe("10.0 GiB");
+  expect(cells(true)).not.toHaveProperty("weight");
+  expect(cells(false).weight).toBe("257956");
+});
+
+test("the doctor suggests one backup, of the store that it has examined", async () => {
   const { stdout } = await cluster.run(["doctor", "--supernode", cluster.address]);
-  expect(`${stdout}`.match(/# qdfs --supernode \S+ backup/g)).toHaveLength(2);
+  expect(`${stdout}`.match(/# qdfs --supernode \S+ backup.*/g)).toEqual([expect.stringContaining("--to TARGET")]);
 });

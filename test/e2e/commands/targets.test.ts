@@ -112,10 +112,10 @@ test("cp and mv warn about an argument that looks local, and still do their work
   const said = async (...args: string[]) => (await cluster.ok(args)).stderr;
   await store("/usr", "qdfs-a");
   expect(await said("cp", "/usr/qdfs-a", "/usr/qdfs-b")).toBe("");
-  expect(await said("cp", "/usr/qdfs-a", "/etc/")).toContain("`qdfs get`");
-  expect(await said("cp", "/usr/qdfs-a", `${dir.path}/new`)).toContain("`qdfs get`");
+  expect(await said("cp", "/usr/qdfs-a", "/etc/")).toContain("`qdfs get /usr/qdfs-a /etc/`");
+  expect(await said("cp", "/usr/qdfs-a", `${dir.path}/new`)).toContain(`\`qdfs get /usr/qdfs-a ${dir.path}/new\``);
   expect(await said("cp", "qdfs:/usr/qdfs-a", `qdfs:${dir.path}/`)).toBe("");
-  expect(await said("mv", dir.path, "/uploaded")).toContain("`qdfs put`");
+  expect(await said("mv", dir.path, "/uploaded")).toContain(`\`qdfs put -r ${dir.path} /uploaded\``);
   expect(await contents("/uploaded")).toEqual({ new: "qdfs-a", "qdfs-a": "qdfs-a" });
 });
 

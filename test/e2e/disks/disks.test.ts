@@ -98,7 +98,7 @@ test.if(LONG)(
     const said = server.stderr();
     for (const { id, pid } of [back, ...others]) {
       expect(isRunning(pid)).toBe(false);
-      expect(said).toContain(`${id}: SIGTERM, draining`);
+      expect(said).toContain(`${id}: SIGTERM, stopping`);
     }
   },
 );

@@ -31,7 +31,7 @@ describe("two results side by side", () => {
     expect(comparison.conditions).toEqual([]);
     const lines = comparisonLines(comparison, "a.json", "b.json").join("\n");
     expect(lines).toContain("the conditions are the same");
-    expect(lines).toMatch(/put perSec +8,000 +4,000 +0\.50 {2}worse/);
+    expect(lines).toMatch(/put ops\/s +8,000 +4,000 +0\.50 {2}worse/);
   });
 
   test("name every condition that was not the same", async () => {

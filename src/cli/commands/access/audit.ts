@@ -117,7 +117,7 @@ export const AUDIT_COMMANDS: CommandGroup = {
   details: `
     Every server of a secure cluster keeps an audit log in its data directory. It records each change of a file, each
     administrative command, and denied requests. With --audit all on the servers, it also records reads. Only
-    administrators can see it.
+    administrators can see it. A store that runs without --secure, as \`qdfs server DIR\` does by default, has no audit log.
   `,
   examples: [
     ["Show the last hour", "$0 audit"],

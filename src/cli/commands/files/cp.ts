@@ -3,7 +3,6 @@ import type { Client } from "../../../client/connect.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import { shellQuote } from "../../../core/base/shell.ts";
 import { author } from "../../../host/local/author.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { atFlag } from "../../flags/at-flag.ts";
@@ -32,7 +31,8 @@ export class CpCommand extends TwoPathsCommand {
       A and B are both in the cluster, unless only one of them begins with qdfs: or NAME: of a saved cluster, and the other is
       local. A path is local if it begins with ./ or ../, or if it or its directory exists on this machine; / does not count.
       The command then uploads like \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name.
-      It treats symbolic links as they do, and does not take --dry-run.
+      It treats symbolic links as they do, and does not take --dry-run. To download into a new directory at the top of the
+      disk, such as /restore, use \`qdfs get\`.
 
       With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
       version 3 of A.
@@ -59,22 +59,14 @@ export class CpCommand extends TwoPathsCommand {
   protected override readonly participle = "copied";
   protected override mutates = true;
   #transfer: NamedPaths["transfer"];
-  #doubtful: string | undefined;
 
   override setNamedPaths(named: NamedPaths | undefined): void {
     super.setNamedPaths(named);
     this.#transfer = named?.transfer;
-    this.#doubtful = named?.doubtful;
     this.mutates = this.#transfer !== "download";
   }
 
   override async run(output: Output): Promise<Exit> {
-    if (this.#doubtful === this.to && !output.options.quiet)
-      output.warning(
-        `warning: nothing is downloaded to ${shellQuote(this.to)}. It is taken as a path in the cluster, because its directory ` +
-          "does not exist on this machine. To download, create that directory first, or use `qdfs get`",
-        { looksLocal: this.to },
-      );
     if (this.#transfer === undefined) return await super.run(output);
     if (this.dryRun)
       throw new QdfsError("BAD_USAGE", "cp takes --dry-run only within a cluster, so nothing was copied", {

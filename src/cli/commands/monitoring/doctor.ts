@@ -159,10 +159,8 @@ function formatDiagnosis(
     ...hostLines(hosts),
     ...(observations.isBrief ? [] : ["The impact is counted in partitions."]),
     ...(backup === undefined ? [] : ["", ...formatBackups(observations, aim)]),
-    // A store with a full backup needs none of the SuperNode's state.
-    ...(backup === undefined || (backup.ageMs === null && observations.backups?.length)
-      ? []
-      : [`${backup.words}   # ${aim(backup.make)}`]),
+    // A full backup is all that a store needs, so only those who back up the SuperNode's state are told about that.
+    ...(backup === undefined || backup.ageMs === null ? [] : [`${backup.words}   # ${aim(backup.make)}`]),
   ];
   return fitProse(lines.join("\n"));
 }

@@ -43,9 +43,11 @@ garbage      records of deleted files (tombstones) and unused pieces of large
              files (orphan chunks), which are erased in the background
 phi          grows while a heartbeat is overdue: 2 is suspect, 8 is down
 flaps        how often the DataNode went down recently
+weight       its share of the files, relative to the other DataNodes
 files        the files that the DataNode should hold; to see which of them it
              does hold, run \`qdfs ls -r --node NODE\`
 bytes        what it stores, including old versions, the trash and its database
+capacity     what it stores, plus the room that is left for it on its disk
 home         the partitions (groups of files) whose writes it coordinates`;
 
 export class StatusCommand extends ClientCommand {
@@ -122,14 +124,15 @@ function linesOf(
   const supernodes = superNodeRows(status);
   const storeLevel = storeLevelOf(map);
   const versions = `, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`;
+  const { sentence } = statusHeadline(map, status);
   return [
-    statusHeadline(map, status).sentence,
+    sentence,
     `cluster ${clusterId}: ${state}${isBrief ? "" : versions}`,
     ...formatSuperNodes(status),
     isBrief ? formatQuorumMeaning(status) : formatQuorumStatus(status),
     ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
-    ...(waitingFor === "" ? [] : [`waiting: ${waitingFor}`]),
+    ...(sentence.includes(waitingFor) ? [] : [waitingFor]),
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
     ...formatStorageStatus(status.storage),
     ...(isBrief ? [] : formatGarbage(garbage)),

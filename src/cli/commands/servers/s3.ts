@@ -13,7 +13,7 @@ import { givenSupernode, supernodeFileOption } from "../../flags/supernode-flags
 import { addressesOf } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 import { GatewayCommand, gatewaySettingsOf, groupOptionsOf } from "../../serve/gateway-command.ts";
-import { formatAccess, givenKey } from "../../serve/s3-access.ts";
+import { formatAccess, formatListening, givenKey } from "../../serve/s3-access.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 import { endWithParent, type GatewayReady, serveUntilStopped } from "../../serve/serving.ts";
@@ -84,7 +84,10 @@ export class S3Command extends GatewayCommand {
       group,
     );
     const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
-    const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...formatAccess(access, key === undefined)];
+    const words = [
+      `qdfs s3 is running on ${formatListening(access.endpoint)} (pid ${process.pid})`,
+      ...formatAccess(access, key === undefined),
+    ];
     this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);
     return await serveUntilStopped(output, ready, words.join("\n"), drain);
   }

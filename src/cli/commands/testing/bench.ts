@@ -16,6 +16,8 @@ import type { BenchTarget, RequestQuorum } from "../../../verify/bench/target.ts
 import { WriteCommand } from "../../base/write-command.ts";
 import { grpcFlag } from "../../flags/options.ts";
 import { consistencyFor, parseReplicaCount, putGuaranteeFor, quorumsOf } from "../../flags/request-quorum.ts";
+import { readClusters } from "../../locations/clusters.ts";
+import { aimAtSameCluster } from "../../locations/same-cluster.ts";
 import type { Output } from "../../output/output.ts";
 import { asFlags } from "../../parsing/arguments.ts";
 import { meantFlag } from "../../parsing/meant-flags.ts";
@@ -187,6 +189,9 @@ export class BenchCommand extends WriteCommand {
 
   /** With --s3 no cluster is used, and `run` refuses the flags that name one. */
   protected override async requireOneCluster(): Promise<void> {
+    const { cluster = "" } = this;
+    if (/^\d+$/.test(cluster) && !readClusters().has(cluster))
+      throw new QdfsError("BAD_USAGE", `-c names a cluster; for the number of clients, use --clients ${cluster}`);
     if (this.s3 === undefined) await super.requireOneCluster();
   }
 
@@ -211,9 +216,13 @@ export class BenchCommand extends WriteCommand {
     if (s3 !== undefined) return await this.#measureS3(s3, plan, output);
     this.refuseWithGrpc({ "--operations restore": hasAny(plan.mix, ["restore"]) });
     const args = asFlags({ supernode: this.addresses().join(","), timeout: this.timeout, grpc: this.grpc, quorum: this.quorum });
-    return await this.#withTarget(plan, (target) =>
-      measure(target, plan, output, { files: { history, histogram, html }, trace, args }),
-    );
+    const options = {
+      files: { history, histogram, html },
+      trace,
+      args,
+      aim: (command: string) => aimAtSameCluster(command, this),
+    };
+    return await this.#withTarget(plan, (target) => measure(target, plan, output, options));
   }
 
   #withTarget(plan: BenchPlan, work: (target: BenchTarget) => Promise<Exit>): Promise<Exit> {
@@ -306,7 +315,7 @@ function refuse(flags: Readonly<Record<string, unknown>>, why: string): void {
 }
 
 function surplusArgument(word: string): QdfsError {
-  const meant = meantFlag("bench", word, ["--mix", "--only", "--duration", "--s3", "--supernode"]);
+  const meant = meantFlag("bench", word, ["--mix", "--only", "--count", "--duration", "--s3", "--supernode"]);
   if (meant !== undefined) return new QdfsError("BAD_USAGE", meant);
   return new QdfsError("BAD_USAGE", "bench takes files only with --compare", {
     hint: "flags describe the load, as in `qdfs bench --mix read-heavy --clients 32`",

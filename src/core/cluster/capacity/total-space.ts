@@ -15,7 +15,7 @@ export interface TotalSpace {
 }
 
 /** What a DataNode can hold. Its disk may contain other data, too, so this can be far less than the size of the disk. */
-export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: SpaceReport): number {
+export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: Omit<SpaceReport, "node">): number {
   const unused = Math.max(0, freeBytes - FREE_BYTES_MIN);
   return usedBytes + (capacityBytes === 0 ? unused : Math.max(0, Math.min(unused, capacityBytes - usedBytes)));
 }

@@ -87,7 +87,7 @@ export function conditionOf({ ifVersion }: Pick<PutOptions, "ifVersion">): Pick<
 function requestOf(path: string, options: PutOptions): PutFileRequest {
   const { ifAbsent = false, ack, contentType = "", metadata = {}, modifiedAtMs, modifiedNs, mode, kind, by } = options;
   if (ack !== undefined && (ack < 1 || ack !== ack >>> 0))
-    throw new QdfsError("BAD_USAGE", `ack must be between 1 and the number of replicas, not ${ack}`);
+    throw new QdfsError("BAD_USAGE", `a put cannot wait for ${ack} replicas: it needs at least 1, and at most all copies`);
   const time = { modifiedAtMs: Math.round(modifiedAtMs ?? 0), modifiedNs, hasModifiedAt: modifiedAtMs !== undefined };
   const attributes = { ...time, contentType, metadata, mode, link: kind === "link", by };
   return { path, content: NO_BYTES, ifAbsent, ...conditionOf(options), ack: ack ?? 0, ...attributes };

@@ -70,7 +70,7 @@ const Plain = v.custom<object>(
 );
 const StatementSource = v.strictObject({
   Sid: v.optional(Text),
-  Effect: v.picklist(["Allow", "Deny"]),
+  Effect: v.picklist(["Allow", "Deny"], 'Expected "Allow" or "Deny"'),
   Principal: v.optional(Principals),
   NotPrincipal: v.optional(Principals),
   Action: v.optional(Texts),
@@ -80,7 +80,7 @@ const StatementSource = v.strictObject({
   Condition: v.optional(v.pipe(Plain, v.record(v.string(), v.pipe(Plain, v.record(v.string(), Values))))),
 });
 const Document = v.strictObject({
-  Version: v.optional(v.picklist([VERSION, "2008-10-17"])),
+  Version: v.optional(v.picklist([VERSION, "2008-10-17"], `Expected "${VERSION}", which is the version of the policy language`)),
   Id: v.optional(Text),
   /** As MinIO spells it. */
   ID: v.optional(Text),
@@ -116,7 +116,10 @@ export function parseDocument(text: string): Omit<Policy, "statements"> & { read
     throw malformed(
       "The policy is wrapped in a field named Policy. Save it with: get-bucket-policy --query Policy --output text",
     );
-  const result = v.safeParse(Document, json, { abortEarly: true });
+  const result = v.safeParse(Document, json, {
+    abortEarly: true,
+    message: ({ expected }) => `Expected ${expected === "string" ? "a text" : "an object"}`,
+  });
   if (!result.success) {
     const [issue] = result.issues;
     const isMissing = issue.received === "undefined";

@@ -35,6 +35,8 @@ export interface MeasureOptions {
   readonly args: readonly string[];
   /** Once it returns true, the load ends as after Ctrl-C. */
   readonly stopped?: () => boolean;
+  /** Makes a suggested command use the same cluster. */
+  readonly aim?: (command: string) => string;
 }
 
 /** The real runtime, with a faster source of random numbers, because each operation draws several. */
@@ -67,6 +69,12 @@ export async function measure(target: BenchTarget, plan: BenchPlan, output: Repo
     const ports = portsOf(output, options, historyFile, histogramFile, () => interrupted || options.stopped?.() === true);
     const result = await runBench(target, plan, ports.runtime, ports);
     output.row(result, fitProse(["", ...reportOf(result)].join("\n")));
+    if (!plan.cleanup && result.s3 === undefined) {
+      const remove = shellCommand`qdfs rm -r ${result.directory}`;
+      output.notice(
+        `\nthe run's files stay, because --cleanup was not given. To delete them: ${options.aim?.(remove) ?? remove}`,
+      );
+    }
     if (html !== undefined) writePage(html, result);
     const failure = (result.check && failureOf(result.check)) ?? failureOfMissing(result);
     if (failure !== undefined) throw failure;
