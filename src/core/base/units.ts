@@ -289,3 +289,9 @@ export function formatExactDuration(ms: number): string {
   const [unit, unitMs] = units.find(([, one]) => ms % one === 0) ?? ["ms", 1];
   return `${ms / unitMs}${unit}`;
 }
+
+/** The share of the files that is in `some` of `all` partitions, for people who need not know partitions. */
+export function formatShareOfFiles(some: number, all: number): string {
+  if (some === 0) return "no files";
+  return some >= all ? "all files" : `about ${Math.min(99, Math.ceil((100 * some) / all))}% of the files`;
+}

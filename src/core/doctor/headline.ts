@@ -2,7 +2,7 @@
 
 import type { NodeNumber } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
-import { formatCopies, formatCount, formatFiles, formatMany } from "../base/units.ts";
+import { formatCopies, formatCount, formatFiles, formatMany, formatShareOfFiles } from "../base/units.ts";
 import { thinStripes } from "../cluster/capacity/storage.ts";
 import { type AlarmKind, alarmAbout } from "../cluster/health/alarm.ts";
 import { asReported, brokenLinks, lacksReplicas, lacksShards, type ObservedMap } from "../cluster/health/health.ts";
@@ -184,7 +184,5 @@ function shareOf({ partitions }: ClusterMap, some: readonly number[], status: St
   const counts = status?.partitionFiles ?? [];
   const files = some.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
   if (status !== undefined && files > 0) return `${formatCount(files)} of ${formatFiles(status.files)}`;
-  return some.length === partitions.length
-    ? "Files"
-    : `The files in ${formatCount(some.length)} of ${formatCount(partitions.length)} partitions`;
+  return some.length === partitions.length ? "Files" : formatShareOfFiles(some.length, partitions.length).replace(/^a/, "A");
 }

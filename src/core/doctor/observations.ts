@@ -4,7 +4,7 @@
  */
 
 import type { NodeNumber, Path } from "../base/ids.ts";
-import { formatMany } from "../base/units.ts";
+import { formatMany, formatShareOfFiles } from "../base/units.ts";
 import type { LeftoverBucket } from "../bucket-settings/leftover.ts";
 import { alarmAbout } from "../cluster/health/alarm.ts";
 import type { BackupStatus } from "../cluster/health/backup-status.ts";
@@ -265,7 +265,5 @@ export type UnfinishedRestore = {
 
 /** `12 partitions`, or in a brief report the share of the files that they hold. */
 export function formatPartitionCount({ map, isBrief }: Observations, count: number): string {
-  if (!isBrief) return formatMany(count, "partition");
-  if (count >= map.partitions.length) return "all files";
-  return `about ${Math.min(99, Math.ceil((100 * count) / map.partitions.length))}% of the files`;
+  return isBrief ? formatShareOfFiles(count, map.partitions.length) : formatMany(count, "partition");
 }

@@ -56,13 +56,13 @@ export function formatSuperNodes(status: Known): readonly string[] {
   return count < 2 ? [] : [`${count} SuperNodes: ${formatLeader(status)}, ${formatMayFail(status)}`];
 }
 
-function formatState({ state, leads, votes, leaving, silentMs }: SuperNodeRow): string {
+export function formatSuperNodeState({ state, leads, votes, leaving, silentMs }: SuperNodeRow): string {
   if (state === "down") return `down for ${formatDuration(silentMs)}${leaving ? ", leaving" : ""}`;
   return `${leads ? "leads" : votes ? "stands by" : "only lists"}${leaving ? ", leaving" : ""}`;
 }
 
 export const SUPERNODE_COLUMNS: readonly Column<SuperNodeRow>[] = [
   { title: "SuperNode", cell: ({ id }) => id },
-  { title: "state", cell: formatState },
+  { title: "state", cell: formatSuperNodeState },
   { title: "address", cell: ({ grpc }) => grpc },
 ];

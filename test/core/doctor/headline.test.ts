@@ -62,7 +62,7 @@ describe("the sentence about a cluster", () => {
     ]);
     expect(said({ nodes: 5, dead: [2, 3], headless: true })).toEqual([
       "critical",
-      "The files in 2 of 5 partitions cannot be read or written: dn-2 and dn-3 do not answer.",
+      "About 40% of the files cannot be read or written: dn-2 and dn-3 do not answer.",
     ]);
     expect(said({ nodes: 3, full: [1, 2] })).toEqual(["critical", "30 of 30 files cannot be written: dn-1 and dn-2 are full."]);
   });

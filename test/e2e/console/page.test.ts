@@ -156,7 +156,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("row", { name: /^dn-2 .* ms$/ }).waitFor();
     await page.keyboard.type("gq");
     await page.getByText("Durable after").waitFor();
-    await page.getByRole("button", { name: "Fast reads" }).click();
+    await page.getByRole("button", { name: "read-optimized" }).click();
     await page.getByText("qdfs quorum set n=3,w=3,r=1").waitFor();
     await page.context().close();
     expect(browser.complaints).toEqual([]);

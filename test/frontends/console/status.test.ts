@@ -1,7 +1,7 @@
 /** What the page says about made-up clusters. */
 import { expect, test } from "bun:test";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
-import { observationsOf } from "../../core/doctor/fakes.ts";
+import { observationsOf, observedMembers } from "../../core/doctor/fakes.ts";
 
 test("a dead DataNode: what is wrong once, what it costs, and the commands without their comments", () => {
   const status = statusOf(observationsOf({ dead: [2] }));
@@ -21,15 +21,40 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
     },
   ]);
   expect(status.findings[0]?.details).toEqual([
-    "Some copies of 3 partitions (30 files) are unavailable: dn-2 does not answer",
+    "Some copies of 30 files are unavailable: dn-2 does not answer",
     "One more failure could make files unavailable, or lose them",
   ]);
   expect(status.partitions).toEqual({ all: 4, short: 3 });
   expect(status.spare).toMatchObject({ nodes: 0, need: 2 });
   expect(status.spare.copies.map(({ state }) => state)).toEqual(["current", "current", "unreachable"]);
   const [first, second] = status.nodes;
-  expect(first).toMatchObject({ id: "dn-1", severity: "note", state: "up", ifItDied: "2 partitions would be unavailable" });
+  expect(first).toMatchObject({
+    id: "dn-1",
+    severity: "note",
+    state: "up",
+    ifItDied: "about 50% of the files would be unavailable",
+  });
   expect(second).toMatchObject({ severity: "warning", state: "down, no heartbeat for 9 s", opsPerSec: null, ifItDied: null });
+});
+
+test.each([{ dead: [2] }, { dead: [2, 3] }, { dead: [2, 3], headless: true }, { full: [1, 2] }])(
+  "a failure is described in files, not in partitions: %j",
+  (fault) => {
+    const { headline, findings, nodes } = statusOf(observationsOf(fault));
+    expect(JSON.stringify([headline, findings, nodes.map(({ ifItDied }) => ifItDied)])).not.toMatch(/partition/i);
+  },
+);
+
+test("the list of nodes says where each one runs, and has the SuperNodes", () => {
+  const statuses = { 1: { fileSystem: { device: "1", usedBytes: 1, dataDir: "/mnt/a" } } };
+  const { nodes, superNodeList } = statusOf(observationsOf({ statuses }));
+  expect(nodes.slice(0, 2)).toMatchObject([{ address: "h1:71", directory: "/mnt/a" }, { directory: "" }]);
+  expect(superNodeList).toMatchObject([{ address: "s:7000", severity: "note", state: "up" }]);
+  expect(statusOf(observedMembers({ leader: 2, away: [3] })).superNodeList).toEqual([
+    { id: "sn-1", address: "h1:7000", severity: "note", state: "stands by" },
+    { id: "sn-2", address: "h2:7001", severity: "note", state: "leads" },
+    { id: "sn-3", address: "h3:7002", severity: "warning", state: "does not answer" },
+  ]);
 });
 
 test("what only a SuperNode knows is unknown without one, and never zero", () => {
@@ -66,7 +91,9 @@ test("with one copy, all is well only if there is a backup", () => {
 });
 
 test("what would stop includes files that cannot be written now, and could not be read then", () => {
-  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would be unavailable");
+  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe(
+    "about 75% of the files would be unavailable",
+  );
 });
 
 test("the failure of the only DataNode that is left is described without partitions", () => {

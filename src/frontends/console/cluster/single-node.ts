@@ -3,7 +3,7 @@ import { byCause } from "../../../core/doctor/causes.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import type { Headline } from "../../../core/doctor/headline.ts";
 
-/** These findings count the partitions that the state of the only DataNode affects, which is always all of them. */
+/** These findings count the files that the state of the only DataNode affects, which is always all of them. */
 const PLAIN_WORDS: Readonly<Record<string, string>> = {
   unreadable: "files cannot be read",
   unwritable: "files cannot be written",
@@ -18,7 +18,7 @@ export function singleNodeFindings(findings: readonly DoctorFinding[]): readonly
     .map((one) => {
       const what = PLAIN_WORDS[one.kind];
       // An alarm about an unreadable disk has the same kind, and must keep its words.
-      return what !== undefined && one.what.includes("partition") ? { ...one, what, count: 1, examples: [] } : one;
+      return what !== undefined && one.what.includes("fewer replicas") ? { ...one, what, count: 1, examples: [] } : one;
     });
   // No other DataNode could take over, so giving this one up repairs nothing.
   return byCause(reworded).map((one) => ({

@@ -19,19 +19,21 @@ import { type Exposure, exposures, hasLastShards, LAST_SHARDS, shortOf, stoppedB
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, observedHeadline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
-import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { answering, formatPartitionCount, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { codeFinding } from "../../../core/doctor/shards.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
+import { observedSuperNodes } from "../../../core/doctor/supernodes.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
-import { formatLeader, formatMayFail } from "../../../core/views/supernodes.ts";
+import { formatLeader, formatMayFail, formatSuperNodeState, superNodeRows } from "../../../core/views/supernodes.ts";
 import { NodeState } from "../../../core/wire/messages.ts";
 import { capital } from "../models/capital.ts";
-import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status } from "../models/model.ts";
+import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status, SuperNode } from "../models/model.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
 
-export function statusOf(observations: Observations): Status {
+export function statusOf(examined: Observations): Status {
+  const observations = { ...examined, isBrief: true };
   const { map, status } = observations;
   const live = answering(observations);
   const { n, w, r, name, sinceMs } = map.policy;
@@ -50,6 +52,7 @@ export function statusOf(observations: Observations): Status {
   return {
     address: map.supernodes[0] ?? "",
     superNodes: shownSuperNodes(observations),
+    superNodeList: listedSuperNodes(observations),
     version: status?.version ?? VERSION,
     headline: withRisk(shownHeadline(isSingle ? singleNodeHeadline(said, live.size > 0) : said, findings), n, backup),
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
@@ -137,6 +140,15 @@ function shownSuperNodes({ status }: Observations): Status["superNodes"] {
   return { severity, leader: formatLeader(status), margin: `${up} of ${supernodes.length} up, ${formatMayFail(status)}` };
 }
 
+function listedSuperNodes(observations: Observations): readonly SuperNode[] {
+  const rows = superNodeRows(observations.status ?? {});
+  return observedSuperNodes(observations).map(({ name: id, address, silence }) => {
+    if (silence !== undefined) return { id, address, severity: "warning", state: "does not answer" };
+    const row = rows.length > 1 ? rows.find((one) => one.id === id) : undefined;
+    return { id, address, severity: row?.state === "down" ? "warning" : "note", state: row ? formatSuperNodeState(row) : "up" };
+  });
+}
+
 /** The doctor suggests a code only once much is stored. The console does so from the start, as `qdfs storage` does. */
 function withCodeAdvice(findings: readonly DoctorFinding[], observations: Observations): readonly DoctorFinding[] {
   const { map, status, offersDirectShards } = observations;
@@ -174,15 +186,17 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
 }
 
 /** Describes the worst consequence that the failure of a DataNode would have. */
-function formatDeath(exposure: Exposure, { map, status }: Observations): string {
+function formatDeath(exposure: Exposure, observations: Observations): string {
+  const { map, status } = observations;
+  const files = (partitions: number): string => formatPartitionCount(observations, partitions);
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
   if (lost.length > 0 && lost.length === map.partitions.length) return "no copy of any file would be left";
-  if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
+  if (lost.length > 0) return `${files(lost.length)} would have no copy left`;
   if (exposure.fewShards.length > 0) return "large files would have too few shards";
-  if (stopping > 0) return `${formatMany(stopping, "partition")} would be unavailable`;
+  if (stopping > 0) return `${files(stopping)} would be unavailable`;
   if (hasLastShards(status)) return LAST_SHARDS;
-  return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "no outage";
+  return mayLose.length > 0 ? `${files(mayLose.length)} may lose writes` : "no outage";
 }
 
 const COMMENT = "   # ";
@@ -209,6 +223,7 @@ function shownNode({ map, nodes, status }: Observations, number: NodeNumber, ifI
   return {
     id: name,
     address: server?.address ?? "",
+    directory: found?.fileSystem?.dataDir ?? "",
     zone: map.nodes.find((node) => node.number === number)?.zone ?? "",
     severity: answers && silence === undefined ? "note" : "warning",
     state: silence?.words[0] ?? (answers ? (row?.state ?? "up") : "does not answer"),

@@ -82,6 +82,7 @@ export interface Status {
   readonly backedUpAtMs: number | null;
   readonly findings: readonly ShownFinding[];
   readonly nodes: readonly Node[];
+  readonly superNodeList: readonly SuperNode[];
   /** The command that adds another DataNode. */
   readonly addition: Command;
   /** The steps after `addition`, and the other way of using a new disk. */
@@ -141,6 +142,8 @@ export interface Node {
   /** The node's name, such as `dn-3`. */
   readonly id: string;
   readonly address: string;
+  /** Where it stores its data. Empty if that is unknown. */
+  readonly directory: string;
   readonly zone: string;
   readonly severity: Severity;
   /** As in `up` or `no heartbeat for 6 min`. */
@@ -157,6 +160,14 @@ export interface Node {
   /** What would become unavailable or be lost if the node failed. Null if it already does not answer. */
   readonly ifItDied: string | null;
   readonly version: string;
+}
+
+export interface SuperNode {
+  readonly id: string;
+  readonly address: string;
+  readonly severity: Severity;
+  /** As in `leads` or `does not answer`. */
+  readonly state: string;
 }
 
 export interface Moves {

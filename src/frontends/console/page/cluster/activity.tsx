@@ -85,12 +85,11 @@ function jobsOf(moves: Moves | null, nodes: readonly Node[], scrubs: readonly Sc
 function moving({ moving, waiting, moved, sizeBytes, waitsFor, copied = 0, remainingMs = 0 }: Moves): Job {
   const all = moving + waiting + moved;
   const parts = [
-    `${formatCount(moved)} of ${formatMany(all, "partition")} moved, ${formatCount(moving)} moving`,
     `${formatSize(sizeBytes)} copied`,
     ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
   ];
   return {
-    title: "Rebalancing partitions",
+    title: "Rebalancing files between the nodes",
     words: [...parts, ...waitsFor].join("; "),
     done: all === 0 ? 0 : Math.max(moved, copied) / all,
   };

@@ -1,6 +1,6 @@
 import { shellCommand } from "../../../../core/base/shell.ts";
-import { formatCount, formatDuration, formatMany } from "../../../../core/base/units.ts";
-import type { Node, ResponseTimes, Status } from "../../models/model.ts";
+import { formatCount, formatDuration, formatMany, formatShareOfFiles } from "../../../../core/base/units.ts";
+import type { Node, ResponseTimes, Status, SuperNode } from "../../models/model.ts";
 import { Command, Disk, State } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { formatBehind, isSingleNode } from "./overview.tsx";
@@ -33,6 +33,7 @@ export function Nodes({ status }: { readonly status: Status }) {
             <tr>
               <th>Node</th>
               <th>State</th>
+              <th class="wide">Address and directory</th>
               {hasZones && <th class="wide">Zone</th>}
               <th class="number wide">Operations/s</th>
               {hasPeers && <th class="number">Write latency</th>}
@@ -50,6 +51,10 @@ export function Nodes({ status }: { readonly status: Status }) {
                 <td>
                   <State severity={node.severity}>{node.state}</State>
                 </td>
+                <td class="wide place">
+                  {node.address}
+                  <small>{node.directory}</small>
+                </td>
                 {hasZones && <td class="wide">{node.zone}</td>}
                 <td class="number wide">{node.opsPerSec === null ? "" : formatCount(Math.round(node.opsPerSec))}</td>
                 {hasPeers && <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>}
@@ -63,6 +68,7 @@ export function Nodes({ status }: { readonly status: Status }) {
           </tbody>
         </table>
       </div>
+      {hasPeers && <SuperNodes list={status.superNodeList} />}
       <section>
         <h2>Add a node</h2>
         <p class="soft">A new node gets its share of the files at once, while the cluster keeps serving.</p>
@@ -77,6 +83,36 @@ export function Nodes({ status }: { readonly status: Status }) {
   );
 }
 
+function SuperNodes({ list }: { readonly list: readonly SuperNode[] }) {
+  return (
+    <section>
+      <h2>SuperNodes</h2>
+      <div class="scroll">
+        <table>
+          <thead>
+            <tr>
+              <th>SuperNode</th>
+              <th>State</th>
+              <th>Address</th>
+            </tr>
+          </thead>
+          <tbody>
+            {list.map(({ id, severity, state, address }) => (
+              <tr key={id}>
+                <td>{id}</td>
+                <td>
+                  <State severity={severity}>{state}</State>
+                </td>
+                <td class="place">{address}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
 export function OneNode({ status, id }: { readonly status: Status; readonly id: string }) {
   const node = status.nodes.find((one) => one.id === id);
   if (node === undefined)
@@ -88,6 +124,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
     );
   const { partitions, leads, behind, ifItDied, severity, state, address, version } = node;
   const hasPeers = !isSingleNode(status);
+  const shareOfFiles = (count: number): string => formatShareOfFiles(count, status.partitions.all);
   return (
     <>
       <header>
@@ -98,7 +135,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           <h1>{id}</h1>
           <State severity={severity}>{state}</State>
         </div>
-        <p class="soft">{[address, node.zone, version && `qdfs ${version}`].filter(Boolean).join(", ")}</p>
+        <p class="soft place">{[address, node.directory, node.zone, version && `qdfs ${version}`].filter(Boolean).join(", ")}</p>
       </header>
       <dl class="facts">
         <div>
@@ -110,10 +147,10 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
         </div>
         {hasPeers && (
           <div>
-            <dt>Replica of</dt>
+            <dt>Has a copy of</dt>
             <dd>
-              {formatMany(partitions, "partition")}
-              {leads !== null && <small>coordinates writes for {formatCount(leads)} of them</small>}
+              {shareOfFiles(partitions)}
+              {leads !== null && <small>coordinates the writes of {shareOfFiles(leads)}</small>}
             </dd>
           </div>
         )}
@@ -172,13 +209,12 @@ function Peers({ node }: { readonly node: string }) {
   );
 }
 
-function Leaving({ node: { id, partitions } }: { readonly node: Node }) {
+function Leaving({ node: { id } }: { readonly node: Node }) {
   return (
     <section>
       <h2>Drain this node</h2>
       <p class="soft">
-        Its {formatMany(partitions, "partition")} move to the other nodes first, and stay readable and writable meanwhile. Preview
-        the drain with:
+        Its files move to the other nodes first, and stay readable and writable meanwhile. Preview the drain with:
       </p>
       <Command>{shellCommand`qdfs drain ${id} --dry-run`}</Command>
     </section>

@@ -1,4 +1,11 @@
-import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../../../core/base/units.ts";
+import {
+  formatCount,
+  formatDuration,
+  formatFiles,
+  formatMany,
+  formatShareOfFiles,
+  formatSize,
+} from "../../../../core/base/units.ts";
 import type { Backup, Capacity, Mirror, Node, ShownFinding, Status } from "../../models/model.ts";
 import { FirstSteps } from "../common/first-steps.tsx";
 import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
@@ -209,7 +216,8 @@ function FaultTolerance({ status: { headline, spare, quorum, storage } }: { read
 
 function formatShortPartitions({ all, short }: Status["partitions"]): string {
   if (all === 0) return "as soon as there are enough nodes";
-  return short === 0 ? "all copies are available" : `${formatCount(short)} of ${formatCount(all)} partitions are degraded`;
+  if (short === 0) return "all copies are available";
+  return `a copy of ${formatShareOfFiles(short, all)} is unavailable`;
 }
 
 function Findings({ findings, label }: { readonly findings: readonly ShownFinding[]; readonly label: string }) {

@@ -11,10 +11,11 @@ import { Race, type Runner } from "./race.tsx";
 
 const AGAIN_MS = 5_000;
 
+/** The names are those that `qdfs quorum set` takes. */
 const PRESETS: Readonly<Record<string, (n: number) => Quorum>> = {
-  Majority: (n) => ({ n, w: majorityOf(n), r: majorityOf(n) }),
-  "Fast reads": (n) => ({ n, w: n, r: 1 }),
-  "Fast writes": (n) => ({ n, w: 1, r: n }),
+  majority: (n) => ({ n, w: majorityOf(n), r: majorityOf(n) }),
+  "read-optimized": (n) => ({ n, w: n, r: 1 }),
+  "write-optimized": (n) => ({ n, w: 1, r: n }),
 };
 
 export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonly status: Status }) {
@@ -222,9 +223,8 @@ function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
       <h2>Apply this quorum</h2>
       {answer !== undefined && (
         <p class="soft">
-          {formatMany(answer.partitions, "partition")} would change, with {formatFiles(answer.files)} to check and about{" "}
-          {formatSize(answer.sizeBytes)} to copy. That takes roughly {formatDuration(answer.aboutMs)}; the cluster keeps serving
-          meanwhile.
+          The change would check {formatFiles(answer.files)}, and copy about {formatSize(answer.sizeBytes)}. That takes roughly{" "}
+          {formatDuration(answer.aboutMs)}; the cluster keeps serving meanwhile.
         </p>
       )}
       {failure !== undefined && <p class="banner warning">{failure}</p>}
