@@ -56,7 +56,10 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly memory = memoryOption();
 }
 
-export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
+export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand> & {
+  /** Set by `qdfs server`, which behaves like MinIO where that differs from Amazon. */
+  readonly serverDefaults?: boolean;
+};
 export type GatewaySettings = Pick<
   S3Options,
   | "region"
@@ -64,6 +67,7 @@ export type GatewaySettings = Pick<
   | "domain"
   | "tls"
   | "corsOrigins"
+  | "guessesFormTypes"
   | "trustedProxies"
   | "webhooks"
   | "providers"
@@ -84,6 +88,7 @@ export function gatewaySettingsOf({
   publicMetrics,
   accessLog,
   accessLogSize,
+  serverDefaults = false,
 }: GatewayFlags): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
@@ -93,6 +98,7 @@ export function gatewaySettingsOf({
     domain,
     tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
+    guessesFormTypes: serverDefaults,
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
     webhooks: webhooksOf(webhook),
     providers: oidc === undefined ? [] : providersInFile(oidc),

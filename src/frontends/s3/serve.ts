@@ -90,6 +90,8 @@ export interface S3Options {
   readonly keyUse?: KeyUse;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
+  /** A form upload without a content type gets the type that its key suggests. */
+  readonly guessesFormTypes?: boolean;
   /** Reverse proxies in these ranges, such as 10.0.0.0/24, are trusted to report a client's address and protocol. */
   readonly trustedProxies?: readonly string[];
   /** The whole cluster runs together with this gateway, and stops with it. */
@@ -242,7 +244,8 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const common = { client, runtime, region, sources, readNotifier, providers: options.providers, kms: options.kms };
   const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
-  const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
+  const { corsOrigins, guessesFormTypes } = options;
+  const web = { domain, corsOrigins, guessesFormTypes, isTrustedProxy, isSecure: tls !== undefined };
   const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
     new AdminApi({ callers, owners, runtime, siblings, webhooks: names });
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;

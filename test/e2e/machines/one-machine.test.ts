@@ -49,6 +49,17 @@ function signIn(page: string, key: Key, origin = page) {
   return fetch(`${page}/api/sign-in`, { method: "POST", headers: { origin }, body: new URLSearchParams(key) });
 }
 
+/** Uploads an object through a form without a content type, and returns the type with which it is served. */
+async function typeAfterForm(endpoint: string, bucket: string, key: string): Promise<string | null> {
+  const policy = btoa(JSON.stringify({ expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket }, { key }] }));
+  const signature = new Bun.CryptoHasher("sha1", FIRST.secretKey).update(policy).digest("base64");
+  const body = new FormData();
+  for (const [name, value] of Object.entries({ key, AWSAccessKeyId: FIRST.accessKey, policy, signature })) body.set(name, value);
+  body.set("file", new Blob(["content"]));
+  expect(await statusOf(`${endpoint}/${bucket}`, { method: "POST", body })).toBe(204);
+  return (await fetch(`${endpoint}/${bucket}/${key}`, { method: "HEAD" })).headers.get("content-type");
+}
+
 function listens(host: string, address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(Number(address.split(":").at(-1)), host).once("error", () => resolve(false));
@@ -69,6 +80,7 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
 
   expect([await put(endpoint, "photos/a", FIRST), await put(endpoint, "site/a", FIRST)]).toEqual([200, 200]);
   expect([await statusOf(`${endpoint}/photos/a`), await statusOf(`${endpoint}/site/a`)]).toEqual([403, 200]);
+  expect(await typeAfterForm(endpoint, "site", "cat.png")).toBe("binary/octet-stream");
 
   const preflight = (origin: string, path: string) =>
     statusOf(endpoint + path, { method: "OPTIONS", headers: { origin, "access-control-request-method": "PUT" } });
@@ -91,7 +103,7 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
     expect(await check()).toBe(5);
     const cookie = (await signIn(one.console, FIRST)).headers.get("set-cookie")?.split(";")[0] ?? "";
     const overview = await (await fetch(`${one.console}/api/status`, { headers: { cookie } })).text();
-    expect(overview).toContain("qdfs server DIR");
+    expect(overview).toContain(`qdfs up --data ${join(dir.path, "data")}"`);
     expect(overview).not.toContain("--existing");
   } finally {
     process.kill(pid, "SIGKILL");
@@ -204,6 +216,8 @@ test("MinIO's command and variables start a server, and `qdfs s3` finds it throu
   const { status, headers } = await fetch(`${endpoint}/two/a`, { headers: { origin: "http://localhost:3000" } });
   expect([status, headers.get("access-control-allow-origin")]).toEqual([200, "*"]);
   expect(server.said()).toContain("no effect on qdfs: MINIO_UPDATE");
+  expect(await typeAfterForm(endpoint, "two", "cat.png")).toBe("image/png");
+  expect(await typeAfterForm(endpoint, "two", "page.html")).toBe("binary/octet-stream");
 
   await runCommand(builtBinary(), ["cluster", "add", "home", server.supernode], { env: { HOME: dir.path } });
   await using gateway = await start(dir.path, ["s3", "--port", "0"]);
