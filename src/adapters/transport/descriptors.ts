@@ -18,6 +18,7 @@ const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
 const SO_RCVBUF = [1, 8] as const;
 const SO_BUF_LOCK = [1, 72] as const;
 const TCP_INFO = [6, 11] as const;
+const TCP_CONGESTION = [6, 13] as const;
 const TCP_NOTSENT_LOWAT = [6, 25] as const;
 /** The position of `tcpi_last_data_sent` in `struct tcp_info`, in words of 32 bits. */
 const LAST_DATA_SENT = 11;
@@ -74,7 +75,7 @@ function socketOption(
   call: "get" | "set",
   socket: object,
   [level, option]: readonly [number, number],
-  value: Uint32Array,
+  value: Uint32Array | Uint8Array,
 ): boolean {
   const descriptor = descriptorOf(socket);
   if (!hasOptions || descriptor === undefined) return false;
@@ -99,6 +100,11 @@ export function limitSocketBuffer(socket: object, buffer: "unsent" | "received",
 /** Lets the kernel size the buffer again. Returns false if it cannot: the receive buffer needs Linux 5.14. */
 export function unlimitSocketBuffer(socket: object, buffer: "unsent" | "received"): boolean {
   return socketOption("set", socket, buffer === "unsent" ? TCP_NOTSENT_LOWAT : SO_BUF_LOCK, Uint32Array.of(0));
+}
+
+/** Chooses the congestion control that every Linux has and lets every user choose. It does not pace segments. */
+export function useReno(socket: object): boolean {
+  return socketOption("set", socket, TCP_CONGESTION, Buffer.from("reno"));
 }
 
 /** How long ago the kernel last sent data on this connection. Undefined if that is unknown. */

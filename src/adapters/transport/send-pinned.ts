@@ -4,9 +4,10 @@
  */
 import type { ServerResponse } from "node:http";
 import { QdfsError } from "../../core/base/errors.ts";
+import { isLoopback } from "../../core/base/units.ts";
 import { KIB, MIB } from "../../core/limits.ts";
 import type { PinChunk, PinnedBytes, Timers } from "../../core/ports.ts";
-import { descriptorOf, hasTransmittedAll, limitSocketBuffer, sendQueueOf, unlimitSocketBuffer } from "./descriptors.ts";
+import { descriptorOf, hasTransmittedAll, limitSocketBuffer, sendQueueOf, unlimitSocketBuffer, useReno } from "./descriptors.ts";
 
 /** The runtime collects smaller writes, and calls back before it has passed them to the kernel. */
 const FLUSHING_BYTES = 32 * KIB;
@@ -50,7 +51,10 @@ export class PinningResponses {
       if (!this.#slots.has(socket) && !this.#hasRoom()) return undefined;
       if (this.#pin === "not loaded") this.#pin = this.#load();
       const pinned = this.#pin?.(chunk, start, end);
-      if (pinned !== undefined) this.#slots.set(socket, { pinned });
+      if (pinned === undefined) return undefined;
+      // BBR would set a timer for each pinned segment, which costs more than a copy. Within one machine, nothing is congested.
+      if (!this.#slots.has(socket) && isLoopback(socket.remoteAddress ?? "")) useReno(socket);
+      this.#slots.set(socket, { pinned });
       return pinned;
     };
   }

@@ -6,6 +6,7 @@ import { renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { connect } from "node:net";
+import { loadLibc } from "../../../src/adapters/runtime/libc.ts";
 import { chunkPinner } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { descriptorOf, limitSocketBuffer, sendQueueOf, sinceLastSentMs } from "../../../src/adapters/transport/descriptors.ts";
 import {
@@ -103,6 +104,17 @@ async function bodiesFrom(socket, count) {
 }
 
 describe.if(CAN_PIN)("on Linux", () => {
+  test("a local connection with pinned bytes is not paced, and others keep the system's congestion control", async () => {
+    using crowd = await crowded();
+    const controlOf = ({ socket }) => {
+      const name = Buffer.alloc(16);
+      loadLibc(["getsockopt"]).getsockopt(descriptorOf(socket), 6, 13, name, Uint32Array.of(name.length));
+      return name.toString("latin1", 0, name.indexOf(0));
+    };
+    expect(controlOf(crowd.responses[0])).toBe("reno");
+    expect(controlOf(crowd.responses.at(-1))).toBe(controlOf({ socket: crowd.clients[0] }));
+  });
+
   test.each([0, 8 * KIB])("bytes stay in order on a reused connection whose unsent bytes are limited to %i", async (limit) => {
     using server = await served({ unsentBytesMax: limit });
     const socket = connect(server.port, "127.0.0.1");
