@@ -7,10 +7,11 @@ import type { Request } from "../core/wire/messages.ts";
 
 /**
  * A client's read of a file is a use, and so is every change except for the renewal of a webhook's lease. Gateways also read
- * settings for health checks, metrics and webhooks, and DataNodes read each other in their routine work.
+ * settings for health checks, metrics and webhooks, and DataNodes read each other in their routine work. Such a read may be a
+ * `prepare`, which changes no value.
  */
 export function noteRequest(rest: Rest, request: Request, caller: Caller): void {
-  const change = request.mutate ?? request.accept ?? request.prepare;
+  const change = request.mutate ?? request.accept;
   const { read } = request;
   if (change) {
     if (!isWebhook(change.path)) rest.use("a change");

@@ -29,6 +29,13 @@ test.each(["put", "read", "remove"] as const)("a %s wakes all DataNodes, and the
   expect(cluster.map.version).toBe(version);
 });
 
+test("the check of a bucket's settings that follows an overwrite does not delay the rest", async () => {
+  const { cluster, client, resting } = await restingCluster();
+  for (let count = 0; count < 2; count += 1) await cluster.until(client.put("/photos/a", BYTE));
+  cluster.runtime.advance(REST_AFTER_MS + 2_000);
+  expect(resting()).toBe(4);
+});
+
 test("the requests of monitoring and of webhooks are answered at rest, and show nothing late", async () => {
   const { cluster, client } = await restingCluster();
   const sinceMs = cluster.runtime.clock.monotonicMs();
