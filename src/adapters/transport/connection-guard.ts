@@ -4,6 +4,7 @@
  * connections through the OS and closes unauthenticated ones, starting with the addresses that have the most. Linux only.
  */
 
+import { untilSharedMs } from "../../core/base/concurrency/rest.ts";
 import { untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
@@ -59,7 +60,8 @@ export class ConnectionGuard {
   #arm(limit: number): void {
     const { clock, timers, rest } = this.#runtime;
     const isRare = rest?.isResting && limit >= RESTING.limitMin;
-    this.#cancel = timers.after(isRare ? rest.untilNextMs(RESTING.everyMs) : untilNextTickMs(clock.monotonicMs()), () => {
+    const delayMs = isRare ? untilSharedMs(clock.wallMs(), RESTING.everyMs) : untilNextTickMs(clock.monotonicMs());
+    this.#cancel = timers.after(delayMs, () => {
       try {
         this.#check(limit);
         this.#arm(limit);

@@ -6,7 +6,7 @@ import type { KeyFiles } from "../../adapters/storage/files/key-file.ts";
 import { pinOwnCluster, unpinOwnCluster } from "../../client/cluster/own-cluster.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatToken, tokenIn } from "../../core/access/token.ts";
-import { untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
+import { untilSharedMs } from "../../core/base/concurrency/rest.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.ts";
@@ -184,7 +184,7 @@ export class UpCluster {
   async #watchDisk(): Promise<void> {
     const report = new DirectoryReport(this.#options.port);
     let wasHung = false;
-    for (; !this.#stopping; await Bun.sleep(untilNextTickMs(performance.now(), DISK_WATCH_MS))) {
+    for (; !this.#stopping; await Bun.sleep(untilSharedMs(Date.now(), DISK_WATCH_MS))) {
       const problem = this.#diskProblem();
       // All other problems are logged with the restarts.
       if (problem?.fault === "hung" && !wasHung) this.#options.say(`${problem.directory}: ${problem.error}`);

@@ -8,6 +8,7 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, statSync, truncateSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { untilSharedMs } from "../../../core/base/concurrency/rest.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
@@ -36,7 +37,7 @@ export function keepReserve(timers: Timers, directory: string, sizeBytes: number
   let cancel: Cancel;
   const refill = (): void => {
     if (!isUnmounted()) fillReserve(directory, sizeBytes);
-    cancel = timers.after(everyMs, refill);
+    cancel = timers.after(untilSharedMs(Date.now(), everyMs), refill);
   };
   refill();
   return () => cancel();

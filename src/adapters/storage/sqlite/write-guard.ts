@@ -5,6 +5,7 @@
  */
 import { closeSync, existsSync, openSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { untilSharedMs } from "../../../core/base/concurrency/rest.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { tryLoadLibc } from "../../runtime/libc.ts";
 import { endProcess } from "../../runtime/runtime.ts";
@@ -44,7 +45,7 @@ export class WriteGuard {
   /** Undefined where inode numbers may change. */
   readonly #directoryInode: number | undefined;
   readonly #descriptors: readonly [file: number, log: number];
-  readonly #timer: ReturnType<typeof setInterval>;
+  #timer: ReturnType<typeof setTimeout>;
   #replaced: QdfsError | undefined;
 
   /** Undefined for a database outside a data directory. SQLite must have opened both files already. */
@@ -62,10 +63,13 @@ export class WriteGuard {
     this.#descriptors = [open("", flags), open("-wal", flags)];
     this.file = new HeldFile(path, this.#descriptors[0], kind);
     this.log = new HeldFile(`${path}-wal`, this.#descriptors[1], kind, LOG_FIRST_BYTE);
-    this.#timer = setInterval(() => {
+    const later = (): ReturnType<typeof setTimeout> => setTimeout(check, untilSharedMs(Date.now(), IDLE_CHECK_MS[kind])).unref();
+    const check = (): void => {
+      this.#timer = later();
       if (kind === "local") endIfDiskFailed(this.#directory);
       succeeds(() => this.#requireInPlace([this.log, this.file]));
-    }, IDLE_CHECK_MS[kind]).unref();
+    };
+    this.#timer = later();
     if (guards.size === 0) process.on("exit", beforeExit);
     guards.add(this);
   }
@@ -96,7 +100,7 @@ export class WriteGuard {
 
   /** Call this after SQLite has closed the database, because closing a descriptor releases SQLite's locks. */
   close(): void {
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
     guards.delete(this);
     if (guards.size === 0) process.off("exit", beforeExit);
     for (const descriptor of this.#descriptors) closeSync(descriptor);

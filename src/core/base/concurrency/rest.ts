@@ -159,16 +159,9 @@ export class Rest {
     };
   }
 
-  /**
-   * The delay until the next multiple of `periodMs` on the wall clock, for checks that share their wake-ups. The wall clock only
-   * chooses the phase. If it jumps, the delay is still at most one period.
-   */
-  untilNextMs(periodMs: number): number {
-    return periodMs + EARLY_MS - (Math.abs(this.#parts.clock.wallMs() + EARLY_MS) % periodMs);
-  }
-
   #armTick(): void {
-    this.#cancelTick ??= this.#parts.timers.after(this.untilNextMs(this.#periodMs), () => {
+    const { clock, timers } = this.#parts;
+    this.#cancelTick ??= timers.after(untilSharedMs(clock.wallMs(), this.#periodMs), () => {
       this.#cancelTick = undefined;
       // A routine may cancel another one, or wake the process.
       for (const one of [...this.#routines]) if (this.#routines.delete(one)) one.run();
@@ -178,6 +171,14 @@ export class Rest {
   get #nowMs(): number {
     return this.#parts.clock.monotonicMs();
   }
+}
+
+/**
+ * The delay until the next multiple of `periodMs` on the wall clock. Checks that keep their pace during a rest use it to share
+ * their wake-ups. The wall clock only chooses the phase. If it jumps, the delay is still at most one period.
+ */
+export function untilSharedMs(wallMs: number, periodMs: number): number {
+  return periodMs + EARLY_MS - (Math.abs(wallMs + EARLY_MS) % periodMs);
 }
 
 export interface RestingRuntime {
