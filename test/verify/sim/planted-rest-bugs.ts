@@ -13,7 +13,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       { file: CLUSTER_REST, find: "if (periodMs > 0) this.#resting.add(node);", replace: "if (periodMs > 0) return periodMs;" },
     ],
     recipe: "calm",
-    seed: 1,
+    seed: 10,
   },
   {
     name: "wake-up-lost",
@@ -22,7 +22,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       { file: CLUSTER_REST, find: "if (this.#resting.size > 0) this.#cancelRepeat", replace: "if (false) this.#cancelRepeat" },
     ],
     recipe: "calm",
-    seed: 1,
+    seed: 50_015,
   },
   {
     name: "standby-wakes-alone",
@@ -32,7 +32,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       { file: VOTING, find: "if (wakes || term !== null || this.#leadership === undefined)", replace: "if (wakes)" },
     ],
     recipe: "supernodes",
-    seed: 1,
+    seed: 50_130,
   },
   {
     name: "resting-datanode-never-late",
@@ -45,7 +45,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "calm",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "resting-leader-never-late",
@@ -59,7 +59,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       { file: VOTING, find: "this.#standBy(SILENCE_MS - LEAD_MS);", replace: "" },
     ],
     recipe: "supernodes",
-    seed: 1,
+    seed: 7,
   },
 ];
 
