@@ -7,6 +7,7 @@ import { erasure } from "./erasure.ts";
 import { failover } from "./failover.ts";
 import { distance, grpc } from "./grpc.ts";
 import { history } from "./history.ts";
+import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
 import { fourDisks, layouts } from "./layouts.ts";
 import { memory } from "./memory.ts";
@@ -34,6 +35,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     erasure,
     layouts,
     "four-disks": fourDisks,
+    idle,
     recopy,
     rebuild,
     memory,
