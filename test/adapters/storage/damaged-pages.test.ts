@@ -1,6 +1,6 @@
 /** Flips bits and zeroes sectors in node.db. The store must not serve the damage, and must report it until it is repaired. */
 import { afterEach, expect, spyOn, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseCare } from "../../../src/adapters/storage/datanode/database-care.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
@@ -392,4 +392,22 @@ test.if(LONG && canLosePower)("a check meets a read error that the system's cach
   disks.spoilSector(/node\.db$/, offset);
   expect(check()).toContain("records");
   store.close();
+});
+
+test.if(existsSync("/proc/self/io"))("no step of a check reads much of the database from the disk", async () => {
+  file = join(temporary(), "node.db");
+  open();
+  const content = Buffer.alloc(60_000, 1);
+  await store.commit(writes({ accepts: NUMBERS.map((number) => acceptOf(`/f${number}`, number, { content })) }));
+  store.close();
+  open();
+  const readBytes = (): number => Number(/read_bytes: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))[1]);
+  const steps = [];
+  for (let hasMore = true; hasMore; ) {
+    const before = readBytes();
+    hasMore = store.checkStep(steps.length === 0);
+    steps.push(readBytes() - before);
+  }
+  expect(parts()).toEqual([]);
+  expect(Math.max(...steps)).toBeLessThan((NUMBERS.length * content.length) / 2);
 });

@@ -58,6 +58,7 @@ export class DatabaseCheck {
     yield* this.entries();
     for (const table of CHUNK_TABLES) yield* this.#table("chunks", table);
     for (const table of OTHER_TABLES) yield* this.#table("tables", table);
+    yield* database.preloadForCheck();
     damage.attempt("tables", () => tables.metaSums.verify());
     tryWrite(() => dropSetAsideTables(database));
     damage.endCheck();

@@ -6,7 +6,7 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, renameSync } from "node:fs";
+import { closeSync, fdatasync, fdatasyncSync, fstatSync, readSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -19,7 +19,7 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { dropCachedPages } from "../files/file-copy.ts";
-import { fileFailure } from "../files/file-failure.ts";
+import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
@@ -54,6 +54,8 @@ export const LARGE_PAGE_BYTES = 16_384;
 export const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 /** The system needs some milliseconds to drop this much of a file from its cache. */
 const UNCACHED_STEP_BYTES = 32 * MIB;
+/** A slow disk needs some tens of milliseconds to read this much. */
+const PRELOAD_STEP_BYTES = MIB;
 
 export type SqlValue = string | number | Uint8Array | null;
 
@@ -472,6 +474,22 @@ export class Database {
         yield;
       }
     this.reading(() => this.#driver.pragma("shrink_memory"));
+  }
+
+  /** Reads the file into the system's cache, a part in each step, so that `checkAsAtStart` does not wait for the disk. */
+  *preloadForCheck(): Generator<undefined, void> {
+    const { size } = fstatSync(this.#openFile());
+    if (size > QUICK_CHECK_BYTES_MAX) return;
+    const piece = Buffer.allocUnsafe(Math.min(size, PRELOAD_STEP_BYTES));
+    for (let start = 0; start < size; start += piece.length) {
+      try {
+        readSync(this.#openFile(), piece, 0, piece.length, start);
+      } catch (error) {
+        // The check finds out whether the database needs the unreadable page.
+        if (systemCode(error) === "") throw error;
+      }
+      yield;
+    }
   }
 
   /** Makes the check on which the next start depends. @throws QdfsError DATA_DIR_UNUSABLE */
