@@ -20,6 +20,8 @@ export interface AddressingOptions {
   readonly prefix?: string;
   /** Without it, the bucket is named in the path until the service demands the host name. */
   readonly addressingStyle?: AddressingStyle | undefined;
+  /** The style may be meant for another service, so no other host is asked unless the endpoint refuses the path. */
+  readonly prefersPath?: boolean;
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
@@ -90,12 +92,15 @@ export class Addressing {
 
   /** Returns whether to use the host name. Only a clear answer is remembered. */
   async #findStyle(): Promise<boolean> {
-    const { endpoint, bucket = "", prefix = "", onWarning } = this.#options;
+    const { endpoint, bucket = "", prefix = "", prefersPath, onWarning } = this.#options;
     const list = (isInHost: boolean) =>
       this.#probe(this.#destination(`/${bucket}?max-keys=1&prefix=${uriEncoded(prefix)}`, isInHost));
     const isListing = (answer?: XmlNode) => answer?.name === "ListBucketResult" && (answer.textOf("Name") || bucket) === bucket;
+    const first = prefersPath ? await list(false) : undefined;
+    if (isListing(first)) this.#isInHost = false;
+    if (prefersPath && (first === undefined || isListing(first) || first.textOf("Code") === "NoSuchBucket")) return false;
     const inHost = await list(true);
-    const inPath = isListing(inHost) ? undefined : await list(false);
+    const inPath = isListing(inHost) ? undefined : (first ?? (await list(false)));
     if (isListing(inHost) || demandsBucketInHost(inPath)) this.#isInHost = true;
     else if (isListing(inPath)) {
       this.#isInHost = false;

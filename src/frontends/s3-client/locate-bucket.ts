@@ -44,7 +44,8 @@ export async function locateBucket(url: string, flags: BucketFlags, options: Loc
     `the AWS CLI would use the region ${cli.region}, but qdfs uses ${region}, as its earlier releases did. To choose, set AWS_REGION`;
   for (const warning of [...warnings, otherEndpoint, otherRegion]) if (warning) onWarning?.(warning);
   const caBundle = (isOfCli ? cli.caBundle : undefined) ?? keys.caBundle;
-  return { ...found, ...keys, region, caBundle, checksEtags: checksEtags(env), onWarning };
+  const prefersPath = found.hasHost && parseEndpoint(cli.endpointUrl ?? "")?.href !== found.endpoint.href;
+  return { ...found, ...keys, region, caBundle, prefersPath, checksEtags: checksEtags(env), onWarning };
 }
 
 /** Whether `s3://BUCKET` could have reached a service with these settings in release 0.9.0. */

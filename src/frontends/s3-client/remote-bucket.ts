@@ -174,7 +174,7 @@ export class RemoteBucket implements SourceBucket {
       try {
         const opened = this.#open(object, answer, acceptsGzip);
         await work({ ...opened, wrongMd5: (md5) => this.#wrongMd5(wrongMd5s.add(md5).size === 1) });
-        this.#hasMatchedMd5 ||= looksLikeMd5(opened.etag) && mayEtagBeMd5(opened.headers);
+        this.#hasMatchedMd5 ||= !opened.mayHaveRandomEtag && looksLikeMd5(opened.etag) && mayEtagBeMd5(opened.headers);
       } catch (error) {
         if (error instanceof OtherContent) acceptsGzip = !acceptsGzip;
         throw error;
@@ -192,7 +192,9 @@ export class RemoteBucket implements SourceBucket {
     if (isReplaced && !S3_ETAG.test(etag)) throw wrongAnswer("the answer is not the object that was listed");
     const sizeBytes = isReplaced ? Number(answer.headers["content-length"] ?? object.sizeBytes) : object.sizeBytes;
     const body = this.#body(object, answer, sizeBytes, acceptsGzip);
-    return { headers: headersIn(answer), etag, body, mayHaveRandomEtag: !this.#checksEtags };
+    // An ETag that counts parts is no MD5, even if the listing leaves the count out.
+    const hidesParts = looksLikeMd5(etag) && served.includes("-");
+    return { headers: headersIn(answer), etag, body, mayHaveRandomEtag: hidesParts || !this.#checksEtags };
   }
 
   /** Content that arrives the same in each try proves no damage, unless the service is known to use MD5s as ETags. */

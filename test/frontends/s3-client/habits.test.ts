@@ -6,6 +6,7 @@ import { importBucket } from "../../../src/cli/transfers/import-bucket.ts";
 import { listBuckets } from "../../../src/frontends/s3/mirror/source.ts";
 import { groupByKey } from "../../../src/frontends/s3-client/listing.ts";
 import { RemoteBucket } from "../../../src/frontends/s3-client/remote-bucket.ts";
+import { defaultRoute } from "../../../src/frontends/s3-client/routes.ts";
 import { BucketTarget } from "../../../src/host/backup/target/bucket-target.ts";
 import { md5 } from "../s3/mock-bucket.ts";
 import { ServedS3 } from "../s3/served.ts";
@@ -72,6 +73,34 @@ test.each([
   expect(service.objects.size).toBe(0);
   expect(target.address).toBe(`${service.origin}${habits.basePath ? `/${habits.basePath}/` : ""}/safe/store`);
   expect(warnings).toEqual(name === "ignores the host name" ? [expect.stringContaining("Unlike the AWS CLI")] : []);
+});
+
+test.each([
+  [{ style: "both" }, true, ["localhost"]],
+  [{ style: "both" }, false, ["localhost"]],
+  [{ style: "host", pathRefusal: "Other" }, true, ["localhost", "safe.localhost"]],
+])(
+  "with the style of another service's profile, only a refusal leads to another host (%j, %p)",
+  async (habits, hasBucket, hosts) => {
+    using service = await rentedService(habits);
+    service.hasBucket = hasBucket;
+    const target = targetAt(service.origin, { addressingStyle: "virtual", prefersPath: true });
+    await target.create();
+    await target.put("a", Buffer.from("a"));
+    expect([...service.objects.keys()]).toEqual(["store/a"]);
+    expect([...new Set(service.asked.map((one) => one.split(/[ /]/)[1]))]).toEqual(hosts);
+  },
+);
+
+test("a bucket below localhost is named in the Host header, but reached at the address of its endpoint", async () => {
+  using service = await rentedService({ style: "host" });
+  const reached = new Set();
+  const to = async (server) => {
+    reached.add(server.origin);
+    return defaultRoute(server);
+  };
+  await targetAt(service.origin, { addressingStyle: "virtual", routes: { to } }).put("a", Buffer.from("a"));
+  expect([service.asked.at(-1), ...reached]).toEqual(["PUT safe.localhost/store/a", service.origin]);
 });
 
 test("the first request may be a put, and a service that demands the host name can be imported and mirrored", async () => {
@@ -182,6 +211,7 @@ test("an object that does not match its ETag is damaged if the others match", as
 test.each([
   ["differs in case", { etagOf: (bytes, isListing) => (isListing ? md5(bytes).toUpperCase() : md5(bytes)) }],
   ["counts its parts only in the listing", { etagOf: (bytes, isListing) => opaque(bytes) + (isListing ? "-2" : "") }],
+  ["counts its parts only in the GET", { etagOf: (bytes, isListing) => opaque(bytes) + (isListing ? "" : "-2") }],
   ["is of a key service", { etagOf: opaque, headers: { "x-oss-server-side-encryption": "KMS" } }],
   ["is of a large object of Swift", { etagOf: opaque, headers: { "x-static-large-object": "True" } }],
 ])("an object whose ETag %s is copied once", async (_, habits) => {

@@ -87,6 +87,15 @@ test("the addressing style counts only below s3, and QDFS_CHECK_ETAGS is on or o
   await expect(checks("maybe")).rejects.toThrow("on or off");
 });
 
+test.each([
+  ["endpoint_url = http://own\n", "s3://photos", false],
+  ["endpoint_url = http://own\n", "http://own/photos", false],
+  ["endpoint_url = http://own\n", "http://other/photos", true],
+  ["", "http://other/photos", true],
+])("with %j, the path is preferred for %s: %p", async (config, url, prefersPath) => {
+  expect(await locate({ config, url })).toMatchObject({ prefersPath });
+});
+
 test
   .if(LONG && Bun.which("aws") !== null)
   .each([

@@ -1,7 +1,7 @@
 /** An S3 service in memory with the bucket `safe`. It checks signatures, and has the habits that a test gives it. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { sign } from "aws4";
+import { RequestSigner } from "aws4";
 import { md5, refuse } from "../s3/mock-bucket.ts";
 
 export const KEYS = { accessKey: "key", secretKey: "secret", region: "us-east-1" };
@@ -112,9 +112,11 @@ export async function rentedService(habits: Habits = {}, files: Record<string, s
 function isSigned({ method, url, headers }: IncomingMessage): boolean {
   const [, region, names = ""] = /\/([^/]+)\/s3\/aws4_request, SignedHeaders=([^,]*)/.exec(headers.authorization ?? "") ?? [];
   const covered = Object.fromEntries(names.split(";").map((name) => [name, headers[name]]));
-  const again = sign(
+  const signer = new RequestSigner(
     { method, path: url, service: "s3", region, headers: covered, doNotModifyHeaders: true },
     { accessKeyId: KEYS.accessKey, secretAccessKey: KEYS.secretKey },
   );
-  return again.headers.Authorization === headers.authorization && !names.includes("accept-encoding");
+  // Otherwise it signs with the present time, which may be in the next second.
+  signer.datetime = String(headers["x-amz-date"]);
+  return signer.sign().headers.Authorization === headers.authorization && !names.includes("accept-encoding");
 }
