@@ -13,7 +13,7 @@
  */
 
 import { tokenIn } from "../../core/access/token.ts";
-import { assert, QdfsError } from "../../core/base/errors.ts";
+import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, formatMany } from "../../core/base/units.ts";
 import { refuseMinioVolume } from "../../host/minio/migration-record.ts";
 import { provisionStorage, recordNoStorage } from "../../host/provisioning/redundancy.ts";
@@ -188,7 +188,16 @@ class UpLifeCycle {
       if (superNode.recoveryKey !== undefined) keys.writeUnshownRecoveryKey(directory, superNode.recoveryKey);
       return;
     }
-    const recoveryKey = keys.readUnshownRecoveryKey(directory);
+    let recoveryKey: string | undefined;
+    try {
+      recoveryKey = keys.readUnshownRecoveryKey(directory);
+    } catch (error) {
+      // The store does not need this file, so it still starts.
+      const cause = `the recovery key cannot be shown again, because ${messageOf(error)}`;
+      this.#output.warning(`${cause}. Keep the key that --prepare has printed, and delete that file`, {
+        unshownRecoveryKey: cause,
+      });
+    }
     if (recoveryKey === undefined) return;
     if (secretsFile === undefined) printFounded(this.#output, { ...superNode, recoveryKey });
     else writeSecrets(secretsFile, { recoveryKey, admin: this.#cluster.address });

@@ -1,6 +1,7 @@
 /** The steps that the guide and the dry run advise for a move from MinIO publish nothing, and decide nothing in advance. */
 import { expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary } from "../../support/harness.ts";
@@ -103,6 +104,27 @@ slow("the first real start shows the recovery key of a preparation again, and th
   const kept = join(volume, ".qdfs/super/unshown-recovery-key");
   expect(existsSync(kept)).toBe(true);
   await using server = await launch(volume, ["--secure", "--secrets-file", secrets]);
+  await server.ready;
+  expect([readFileSync(secrets, "utf8"), existsSync(kept)]).toEqual([expect.stringContaining(key), false]);
+});
+
+slow("an encrypted store keeps that key sealed, and starts even if its file is damaged", async () => {
+  const [volume, keyFile] = [volumeWith({ site: undefined }), join(newDir(), "key")];
+  writeFileSync(keyFile, randomBytes(32), { mode: 0o600 });
+  const flags = ["--secure", "--encrypt", "--key-file", keyFile];
+  const [key] = /qdfs-recovery-\S+/.exec(await prepare(volume, ...flags));
+  const kept = join(volume, ".qdfs/super/unshown-recovery-key");
+  const sealed = readFileSync(kept);
+  expect(sealed.includes(key)).toBe(false);
+  writeFileSync(kept, Buffer.alloc(sealed.length));
+  {
+    await using server = await launch(volume, flags);
+    await server.ready;
+    await server.says("the recovery key cannot be shown again");
+  }
+  writeFileSync(kept, sealed);
+  const secrets = join(newDir(), "secrets");
+  await using server = await launch(volume, [...flags, "--secrets-file", secrets]);
   await server.ready;
   expect([readFileSync(secrets, "utf8"), existsSync(kept)]).toEqual([expect.stringContaining(key), false]);
 });
