@@ -92,8 +92,9 @@ export class RemoteBucket implements SourceBucket {
       return found.name === LISTING_ROOT ? undefined : found;
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
-      // A mirror takes a service without this setting for one without versions, so a vague refusal is not enough.
-      throw name === "versioning" && !/^(Not|Unsupported)/.test(refusalIn(error).s3Code ?? "") ? error : asLackingSetting(error);
+      // A mirror copies no versions or locks from a service without their setting, so a vague refusal is not enough.
+      const isVague = !/^(Not|Unsupported)/.test(refusalIn(error).s3Code ?? "");
+      throw isVague && (name === "versioning" || name === "object-lock") ? error : asLackingSetting(error);
     }
   }
 

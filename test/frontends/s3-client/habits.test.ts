@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { gzipSync } from "node:zlib";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { importBucket } from "../../../src/cli/transfers/import-bucket.ts";
+import { isUnreadable } from "../../../src/frontends/s3/import/settings.ts";
 import { listBuckets } from "../../../src/frontends/s3/mirror/source.ts";
 import { groupByKey } from "../../../src/frontends/s3-client/listing.ts";
 import { RemoteBucket } from "../../../src/frontends/s3-client/remote-bucket.ts";
@@ -220,4 +221,15 @@ test.each([
     "1 copied, 0 the same, 0 deleted",
     "0 copied, 1 the same, 0 deleted",
   ]);
+});
+
+test.each([
+  ["NotImplemented", ["versioning", "object-lock", "lifecycle", "tagging"]],
+  ["InvalidRequest", ["lifecycle", "tagging"]],
+])("400 %s means that the service lacks %j", async (code, lacking) => {
+  const fetch = () => new Response(`<Error><Code>${code}</Code></Error>`, { status: 400 });
+  using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  const remote = new RemoteBucket(accessTo(server.url.origin));
+  for (const name of ["versioning", "object-lock", "lifecycle", "tagging"])
+    expect([name, await remote.setting(name).catch(isUnreadable)]).toEqual([name, lacking.includes(name)]);
 });
