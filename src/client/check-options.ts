@@ -1,8 +1,10 @@
 /** Checks options before anything is sent. A value that no message can carry is refused here, with the option's name. */
+
 import { textBytes } from "../core/base/bytes.ts";
 import { QdfsError } from "../core/base/errors.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../core/limits.ts";
 import { NS_PER_MS } from "../core/register/attributes.ts";
+import { headerBytes } from "../core/register/sealed.ts";
 import type { Version } from "../core/wire/messages.ts";
 import type { AttributeChanges, GetOptions, OperationOptions, PutOptions, RemoveOptions } from "./types.ts";
 
@@ -57,7 +59,7 @@ function isUpTo(value: number, most: number): boolean {
 /** Returns the headers of a version. @throws QdfsError BAD_USAGE */
 export function checkedHeaders(headers: Version["headers"] = {}): Version["headers"] {
   for (const text of Object.entries(headers).flat()) checkText("headers", text);
-  const sizeBytes = textBytes(headers);
+  const sizeBytes = headerBytes(headers);
   if (sizeBytes <= HEADERS_BYTES_MAX) return headers;
   throw new QdfsError("BAD_USAGE", `the headers have ${sizeBytes} bytes; at most ${HEADERS_BYTES_MAX} are allowed`);
 }

@@ -80,7 +80,7 @@ import { remove } from "./files/change.ts";
 import { readChunkAt } from "./files/chunk-at.ts";
 import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy } from "./files/copy.ts";
-import { requireEncryption, requireFeature } from "./files/format.ts";
+import { requireCustomerKeys, requireEncryption, requireFeature } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { Leases } from "./files/leases.ts";
 import { LeftOutMarks } from "./files/left-out.ts";
@@ -627,6 +627,14 @@ export class Client implements FileClient {
    */
   async requireEncryption(): Promise<void> {
     await requireEncryption(this.#ports);
+  }
+
+  /**
+   * Called before a sealed version is written (register/sealed.ts). It never raises the store level.
+   * @throws QdfsError NOT_ALLOWED: the store needs `upgradeStore` first. Other files can still be written
+   */
+  async requireCustomerKeys(): Promise<void> {
+    await requireCustomerKeys(this.#ports);
   }
 
   /** The SuperNode's state as a file, for `qdfs restore-backup`. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */

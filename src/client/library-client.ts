@@ -1,5 +1,7 @@
 /** The client of the npm package. It keeps the shapes that releases have promised, so that client.ts is free to change. */
+
 import { QdfsError } from "../core/base/errors.ts";
+import { refuseSealed } from "../core/register/sealed.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";
@@ -53,7 +55,10 @@ export class Client implements Files.FileClient {
   }
 
   get(path: string, options?: Files.GetOptions): Promise<Files.GetResult> {
-    return this.#client.get(absolute(path), warnOfUnknown("get", options));
+    return this.#client.get(absolute(path), warnOfUnknown("get", options)).then((found) => {
+      refuseSealed(found.path, found.version);
+      return found;
+    });
   }
 
   read(path: string, options?: Files.ReadOptions): Promise<Files.ReadResult> {

@@ -191,7 +191,7 @@ export interface Caller {
   readonly address: string;
   /** The number of a DataNode. 0: anybody else. */
   readonly node: NodeNumber;
-  /** The highest store level that a DataNode knows (P45). Undefined: the caller is not another DataNode. */
+  /** The highest store level that the caller knows (P45). Undefined: the request has not come through a session. */
   readonly storeLevel?: number;
   /**
    * What the caller has proved to be, and so may do (access/table.ts). Undefined: it has proved nothing, and everything is

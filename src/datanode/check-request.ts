@@ -8,7 +8,7 @@ import { nodeName, type Path } from "../core/base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isInternalName, isMarker, isUpload } from "../core/base/register-name.ts";
 import { inlineBytesAccepted } from "../core/cluster/capacity/inline-limit.ts";
 import { hasFeature, levelFor, type StoreFeature } from "../core/cluster/levels/features.ts";
-import { olderServerError } from "../core/cluster/levels/store-level.ts";
+import { olderServerError, refuseImplicitUpgrade } from "../core/cluster/levels/store-level.ts";
 import { GENERATION_MAX } from "../core/cluster/map/generation.ts";
 import { isReplica, partitionOf } from "../core/cluster/map/map.ts";
 import { authorFor, claimedAuthor } from "../core/cluster/user-authors.ts";
@@ -21,12 +21,14 @@ import {
   LEASED_LOCKS_MAX,
   LEASES_MAX,
   METADATA_BYTES_MAX,
+  SEAL_BYTES_MAX,
   SHARDS_ASKED_MAX,
   TAKE_CHUNKS_MAX,
   TYPE_AND_AUTHOR_CHARS_MAX,
 } from "../core/limits.ts";
 import type { Caller } from "../core/ports.ts";
 import { NS_PER_MS } from "../core/register/attributes.ts";
+import { headerBytes, isSealed, SEALED, sealBytes } from "../core/register/sealed.ts";
 import { validateExtents } from "../core/wire/extents.ts";
 import { operationsNamed } from "../core/wire/head-summary.ts";
 import {
@@ -93,7 +95,7 @@ export function validateOutsider(request: Request, { node, grant }: Caller, map:
  * older program, and has not reached the SuperNode since. Undefined if the caller may coordinate.
  */
 export function olderCallerError({ prepare, accept, erase }: Request, caller: Caller, map: ClusterMap): QdfsError | undefined {
-  if (!map.storeLevel || caller.storeLevel === undefined || !(prepare ?? accept ?? erase)) return undefined;
+  if (!map.storeLevel || caller.node === 0 || caller.storeLevel === undefined || !(prepare ?? accept ?? erase)) return undefined;
   return olderServerError(map, nodeName(caller.node), caller.storeLevel);
 }
 
@@ -246,8 +248,9 @@ function checkKindOfChange(mutate: Mutate, map: ClusterMap): void {
   else if (mutate.put) checkPut(mutate.put, mutate.path, map);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);
-    if (mutate.copy.facts) checkAttributes(mutate.copy.facts);
+    if (mutate.copy.facts) checkAttributes(mutate.copy.facts, map);
   } else if (mutate.amend) {
+    if (isSealed(mutate.amend)) throw bad(`the header ${SEALED} cannot be changed`);
     checkHeaders(mutate.amend.headers);
     if (mutate.amend.attributes) checkTime(mutate.amend.attributes.modifiedAtMs);
   } else if (mutate.discard) {
@@ -316,7 +319,7 @@ function checkSetAttributes({ modified, metadata, removed }: SetAttributes): voi
 
 function checkPut({ version, content, upload }: Put, path: Path, map: ClusterMap): void {
   if (upload && (!isUpload(upload) || fileOf(upload) !== path)) throw bad("the upload of a put must belong to its file");
-  checkAttributes(version);
+  checkAttributes(version, map);
   if (version.kind !== Kind.FILE && version.kind !== Kind.LINK) throw bad("a put must store a file or a link");
   if (version.fileId && !ID.test(version.fileId)) throw bad("a file id must have 16 hex digits");
   if (version.extents.length > 0) {
@@ -335,14 +338,20 @@ function checkPut({ version, content, upload }: Put, path: Path, map: ClusterMap
 }
 
 /** Checks the metadata that a client has set on a version. */
-function checkAttributes({ contentType, by, metadata, headers, modifiedAtMs }: Version): void {
+function checkAttributes({ contentType, by, metadata, headers, modifiedAtMs }: Version, map: ClusterMap): void {
   if (contentType.length + by.length > TYPE_AND_AUTHOR_CHARS_MAX)
     throw bad(`the content type and the author can have at most ${TYPE_AND_AUTHOR_CHARS_MAX} characters together`);
   const metadataBytes = textBytes(metadata);
   if (metadataBytes > METADATA_BYTES_MAX)
     throw bad(`user metadata has ${metadataBytes} bytes, at most ${METADATA_BYTES_MAX} are allowed`);
   checkHeaders(headers);
+  if (isSealed({ headers })) checkSeal(sealBytes({ headers }), map);
   checkTime(modifiedAtMs);
+}
+
+function checkSeal(sizeBytes: number, map: ClusterMap): void {
+  refuseImplicitUpgrade(map, levelFor("customerKeys"), "a version can be encrypted with a client's key (SSE-C)");
+  if (sizeBytes === 0 || sizeBytes > SEAL_BYTES_MAX) throw bad(`the header ${SEALED} must have 1 to ${SEAL_BYTES_MAX} bytes`);
 }
 
 function checkTime(modifiedAtMs: number): void {
@@ -350,7 +359,6 @@ function checkTime(modifiedAtMs: number): void {
 }
 
 function checkHeaders(headers: Version["headers"]): void {
-  const headerBytes = textBytes(headers);
-  if (headerBytes > HEADERS_BYTES_MAX)
-    throw bad(`the headers have ${headerBytes} bytes, at most ${HEADERS_BYTES_MAX} are allowed`);
+  const sizeBytes = headerBytes(headers);
+  if (sizeBytes > HEADERS_BYTES_MAX) throw bad(`the headers have ${sizeBytes} bytes, at most ${HEADERS_BYTES_MAX} are allowed`);
 }

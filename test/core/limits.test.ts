@@ -27,6 +27,7 @@ import {
   METADATA_BYTES_MAX,
   PATH_BYTES_MAX,
   QUORUM_TIMEOUT_MS,
+  SEAL_BYTES_MAX,
   TYPE_AND_AUTHOR_CHARS_MAX,
 } from "../../src/core/limits.ts";
 import { HISTORY_BYTES_MAX } from "../../src/core/register/history-room.ts";
@@ -40,6 +41,10 @@ import { LISTING_ANSWER_MS, LISTING_WAIT_MS } from "../../src/supernode/catalogu
 import { ADAPTIVE_MOVES_PER_HOUR_MAX, ADAPTIVE_MOVES_RESERVED } from "../../src/supernode/rebalancing/quorum-controller.ts";
 
 test.each<[string, boolean]>([
+  [
+    "a head with two seals fits a message beside a batch",
+    BATCH_BYTES_MAX + HEAD_BYTES_MAX + 2 * SEAL_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX,
+  ],
   ["an accept fits a message", HEAD_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
   [
     "an answer with content is not too large to send",

@@ -1,6 +1,8 @@
 /** Reads a known version piece by piece, in any order. Usually only the chunk crosses the network, and no head. */
+
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunkAt } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { readChunk } from "../chunks/download.ts";
@@ -15,6 +17,7 @@ export async function readChunkAt(
   offset: number,
   options: OperationOptions,
 ): Promise<FileChunk> {
+  refuseSealed(path, { ...version, headers: version.headers ?? {} });
   const { extents = [], sizeBytes } = version;
   if (!Number.isSafeInteger(offset) || offset < 0 || offset >= sizeBytes)
     throw new QdfsError("BAD_USAGE", `offset ${offset} is not within ${path}@${version.version}, which has ${sizeBytes} bytes`);
@@ -27,6 +30,7 @@ export async function readChunkAt(
     throw error;
   }
   const found = await findSame(ports, path, version, options);
+  refuseSealed(path, found.version);
   if (found.bytes !== undefined) return { offset: 0, bytes: found.bytes };
   return await readChunkAt(ports, path, found.version, offset, options);
 }

@@ -13,6 +13,7 @@ import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../core/l
 import type { Clock } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
 import { extentsBytesMax } from "../../core/register/history-room.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
 import type { ClusterMap, Version } from "../../core/wire/messages.ts";
 import type { ChunkRead } from "../chunks/download.ts";
@@ -74,8 +75,9 @@ export class Draft {
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
 
-  /** `base` is the stored version to start from. Without one, the draft is empty. */
+  /** `base` is the stored version to start from. Without one, the draft is empty. @throws QdfsError NOT_ALLOWED: it is sealed */
   constructor(ports: DraftPorts, path: Path, base?: Base) {
+    if (base !== undefined) refuseSealed(path, base.version);
     const { client, space, by, plainChunkBytes } = ports;
     this.#ports = ports;
     this.#path = path;

@@ -1,6 +1,6 @@
 /** Refuses writes that some DataNodes would lose, reject or store unencrypted, until the cluster map allows them (formats.md). */
 
-import { QdfsError } from "../../core/base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isPlain } from "../../core/base/path.ts";
 import { fileOf, isInternalName, isMarker, isMultipart } from "../../core/base/register-name.ts";
@@ -44,6 +44,15 @@ export async function requireFeature(
   await holder.refreshAnew();
   if (!hasFeature(holder.map, feature))
     throw new QdfsError("CLUSTER_UNREACHABLE", `no server has answered with the map that has store level ${level}`);
+}
+
+/** See Client.requireCustomerKeys. */
+export async function requireCustomerKeys(ports: LevelPorts): Promise<void> {
+  try {
+    await requireFeature(ports, "customerKeys", "objects that are encrypted with a client's key (SSE-C) can be stored");
+  } catch (error) {
+    throw codeOf(error) === "WRONG_STATE" ? new QdfsError("NOT_ALLOWED", messageOf(error)) : error;
+  }
 }
 
 /** See Client.requireEncryption. */

@@ -6,6 +6,7 @@ import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import type { PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
+import { isSealed, refuseSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
 import type { ObjectGetOptions } from "../objects.ts";
@@ -34,12 +35,17 @@ export interface FoundFile extends GetResult {
    * and fails with NOT_FOUND or CONFLICT if the version is no longer kept.
    */
   dropContent(): void;
+  /**
+   * The same file, whose bodies have the stored bytes even if the version is sealed. The caller must decrypt them, or keep them
+   * together with the seal.
+   */
+  asStored(): FoundFile;
 }
 
 /**
  * A version with its verified bytes. Inline bytes are already fetched; chunks are fetched during iteration.
  * @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE, BAD_USAGE (a range outside the content), CORRUPT. During iteration also
- * CONFLICT
+ * CONFLICT, and NOT_ALLOWED if the version is sealed (register/sealed.ts)
  */
 export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
@@ -49,8 +55,13 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
     held = undefined;
   };
   const fields = { path, version, register, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read), dropContent };
-  const withRange = (wanted: ByteRange | undefined): FoundFile => {
+  const open = (wanted: ByteRange | undefined, isAsStored: boolean): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
+    const views = { withRange: (other: ByteRange) => open(other, isAsStored), asStored: () => open(wanted, true) };
+    if (isSealed(version) && !isAsStored) {
+      const body = sealedBody(path, version);
+      return { ...fields, body, passingBody: body, pinnedBody: () => body, ...views };
+    }
     if (!isInline(version)) {
       const body = <Pinned extends PinnedBytes>(passing: boolean, pin?: PinChunk<Pinned>) =>
         chunked(ports, register, version, { range, passing, pin, isWanted: Boolean(options.version) });
@@ -59,13 +70,22 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
         body: body<never>(false),
         passingBody: body<never>(true),
         pinnedBody: (pin) => body(true, pin),
-        withRange,
+        ...views,
       };
     }
     const body = inlineBody(async () => held ?? (await fetchInline(ports, path, version)), range);
-    return { ...fields, body, passingBody: body, pinnedBody: () => body, withRange };
+    return { ...fields, body, passingBody: body, pinnedBody: () => body, ...views };
   };
-  return withRange(options.range);
+  return open(options.range, false);
+}
+
+/** Only the content is refused, so a sealed file can still be examined, copied and moved. */
+function sealedBody(path: Path, version: Version): AsyncIterable<Uint8Array> {
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    refuseSealed(path, version);
+    return { done: true, value: undefined };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next }) };
 }
 
 /** The bytes of an inline version. Its number alone does not identify it, because an erased file begins at 1 again. */
@@ -82,6 +102,7 @@ export async function readWhole(ports: GetPorts, path: Path, options: ReadOption
 
 async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
   const { read, version, guarantee, register, bytes: inline } = await find(ports, path, options);
+  refuseSealed(path, version);
   const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
   if (inline !== undefined) return { ...fields, bytes: inline };
   const bytes = new Uint8Array(version.sizeBytes);

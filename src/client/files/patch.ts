@@ -11,6 +11,7 @@ import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import { lastingHeaders } from "../../core/register/file-attributes.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
 import { Kind, type Version } from "../../core/wire/messages.ts";
 import { readChunk } from "../chunks/download.ts";
@@ -56,6 +57,7 @@ export async function patch(
     new QdfsError("CONFLICT", `${path} was changed again and again while it was being patched; nothing was done`, { path });
   return await retry<PutResult>({ limit, exhausted }, async (tries) => {
     const { version, bytes: inline } = await find(ports, path, left());
+    refuseSealed(path, version);
     if (precondition !== undefined) checkPrecondition(path, version, precondition);
     try {
       return {

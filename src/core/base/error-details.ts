@@ -67,7 +67,8 @@ const BY_CODE = {
   STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string", hasReserve: "boolean" },
   CLIENT_TOO_OLD: { clusterId: "string" },
   NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
-  NOT_ALLOWED: S3_REFUSAL,
+  // `sealed`: the file, or the object at the source, is encrypted with a client's key (SSE-C).
+  NOT_ALLOWED: { sealed: "boolean", ...S3_REFUSAL },
 } as const satisfies Partial<Record<ErrorCode, Fields>>;
 
 type Typed<Of extends Fields> = { readonly [Name in keyof Of]?: Types[Of[Name]] | undefined };

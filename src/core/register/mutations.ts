@@ -32,6 +32,7 @@ import { isInline, isLive, keptVersion, NO_VERSION } from "./head.ts";
 import { type HistoryLimits, historyAfter, mustStay } from "./history.ts";
 import { bytesOfAll, fitsAsPrevious, fitsHistory } from "./history-room.ts";
 import { leaseRefusal, leasesAfterChange, leasesAfterVersion } from "./leases.ts";
+import { headerBytes } from "./sealed.ts";
 
 /** Where the inline bytes of a proposed head come from. */
 export type ContentOrigin =
@@ -208,7 +209,7 @@ function checkAmend({ base, terms }: Context, amend: Amend): ErrorCode | undefin
   const version = amend.version > 0 ? keptVersion(base, amend.version) : undefined;
   if (version === undefined || version.tombstone || version.operation.random !== amend.random) return "VERSION_DIFFERS";
   const headers = changedHeaders(version, amend.headers);
-  if (textBytes(headers) > HEADERS_BYTES_MAX) return "BAD_USAGE";
+  if (headerBytes(headers) > HEADERS_BYTES_MAX) return "BAD_USAGE";
   if (!mayRelock(version.headers, headers, lockTimeMs(terms, version), amend.bypass === true)) return "NOT_ALLOWED";
   return undefined;
 }

@@ -222,7 +222,7 @@ export interface Hello {
   readonly runs?: readonly Run[];
   /** the id of that disk */
   readonly diskId?: string;
-  /** the highest store level that a DataNode knows (P45) */
+  /** the highest store level that the sender knows (P45) */
   readonly storeLevel?: number;
   /** a DataNode's records of the other disks, without signatures (P34) */
   readonly heard?: readonly HeardDisk[];

@@ -21,6 +21,7 @@ import { mustStay } from "../../core/register/history.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { leasesOfCurrent } from "../../core/register/leases.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
+import { isSealed } from "../../core/register/sealed.ts";
 import type {
   Copy,
   GiveUpReply,
@@ -288,6 +289,8 @@ async function copiedVersion(
   if (version === undefined) throw new QdfsError("NOT_FOUND", `${from}@${number} is not kept any more`, { path: from });
   if (move && (version !== head.current || claimIdOf(version) !== move.claim))
     throw new QdfsError("NOT_FOUND", `${from}@${number} has been changed, or somebody else is moving it`, { path: from });
+  if (facts && isSealed(facts) !== isSealed(version))
+    throw new QdfsError("NOT_ALLOWED", `a copy of ${from} shares its bytes, so it cannot gain or lose a client's key (SSE-C)`);
   const configuration = configurationOf(map, partitionOf(map, from));
   const content = isInline(version) ? await contents.inlineBytes(from, configuration, version) : NO_BYTES;
   const own = facts ? replacedBy(facts) : { headers: withoutLock(version.headers) };

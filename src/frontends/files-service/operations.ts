@@ -12,6 +12,7 @@ import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
 import { isInline } from "../../core/register/head.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import {
   type DeleteFileRequest,
   type FileChangeReply,
@@ -125,6 +126,7 @@ export class FileOperations {
   async open(request: GetFileRequest): Promise<OpenedFile> {
     const { offset, length } = request;
     const found = await this.#client.get(this.#path, readOptionsOf(request));
+    refuseSealed(this.#path, found.version);
     const sizeBytes = Math.min(found.version.sizeBytes - offset, length || Number.POSITIVE_INFINITY);
     // A client that resumes a download may have all of the file already.
     if (sizeBytes === 0) return { reply: this.#replyOf(found), sizeBytes, body: [] };

@@ -11,6 +11,7 @@ import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Log, Runtime } from "../../core/ports.ts";
 import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
+import { isSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { RecentValues } from "../buckets/recent.ts";
@@ -92,7 +93,7 @@ export class FilesView implements View {
   async #currentContent(path: Path): Promise<FoundEntry | undefined> {
     try {
       const { version, body } = await this.#client.get(path);
-      const inline = isInline(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
+      const inline = isInline(version) && !isSealed(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
       return { type: typeOf(version), version, inline, view: this };
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;

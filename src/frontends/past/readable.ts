@@ -6,7 +6,7 @@ import type { Path } from "../../core/base/ids.ts";
 /** Returns why the store has no intact copy of this version, or undefined. @throws QdfsError if the store cannot tell */
 export async function damageOf(client: Client, path: Path, version: number): Promise<string | undefined> {
   try {
-    for await (const _ of (await client.get(path, { version })).passingBody);
+    for await (const _ of (await client.get(path, { version })).asStored().passingBody);
     return undefined;
   } catch (error) {
     if (codeOf(error) !== "CORRUPT") throw error;

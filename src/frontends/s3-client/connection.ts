@@ -431,7 +431,12 @@ export function refusalOf(
   // Amazon and MinIO have no separate error code for this.
   if (status === 400 && /stored using a form of Server.Side Encryption/i.test(why)) {
     const hint = "qdfs cannot send such a key. Copy the object with a client that has it";
-    return new QdfsError("NOT_ALLOWED", `${what}: the object is encrypted with a client's key (SSE-C)`, { status, s3Code, hint });
+    return new QdfsError("NOT_ALLOWED", `${what}: the object is encrypted with a client's key (SSE-C)`, {
+      status,
+      s3Code,
+      hint,
+      sealed: true,
+    });
   }
   if (demandsBucketInHost(error)) {
     const hint =

@@ -1,11 +1,14 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
+
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { codeOf, type Details, type ErrorCode, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
+import { isSealedRefusal } from "../../core/register/sealed.ts";
 import { taggingIn } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { headerText } from "../s3-protocol/request.ts";
+import { parseSealDocument, SEAL_ID, STORED, sealIdOf } from "../s3-protocol/stored-bytes.ts";
 import { EXACT_KEY } from "../s3-protocol/target.ts";
 import { serviceAddress } from "./bucket-url.ts";
 import {
@@ -141,7 +144,7 @@ export class RemoteBucket implements SourceBucket {
       return true;
     } catch (error) {
       const { status, s3Code } = refusalIn(error);
-      if (status === 416) return true; // it is empty
+      if (status === 416 || isSealedRefusal(error)) return true; // it is empty, or needs a key
       if (status === 404 && s3Code !== undefined && s3Code !== "NoSuchBucket") return false;
       throw error;
     }
@@ -173,7 +176,7 @@ export class RemoteBucket implements SourceBucket {
         answer = await this.#get(object, { acceptsGzip });
       }
       try {
-        const opened = this.#open(object, answer, acceptsGzip);
+        const opened = { ...this.#open(object, answer, acceptsGzip), ...(await this.#sealOf(object, answer)) };
         await work({ ...opened, wrongMd5: (md5) => this.#wrongMd5(wrongMd5s.add(md5).size === 1) });
         this.#hasMatchedMd5 ||= !opened.mayHaveRandomEtag && looksLikeMd5(opened.etag) && mayEtagBeMd5(opened.headers);
       } catch (error) {
@@ -196,6 +199,16 @@ export class RemoteBucket implements SourceBucket {
     // An ETag that counts parts is no MD5, even if the listing leaves the count out.
     const hidesParts = looksLikeMd5(etag) && served.includes("-");
     return { headers: headersIn(answer), etag, body, mayHaveRandomEtag: hidesParts || !this.#checksEtags };
+  }
+
+  /** What must be stored with the encrypted bytes of an answer. Undefined for an answer with plain content. */
+  async #sealOf({ key, versionId }: RemoteObject, answer: IncomingMessage): Promise<Partial<OpenedObject> | undefined> {
+    const id = answer.headers[SEAL_ID];
+    if (id === undefined) return undefined;
+    const text = await this.#connection.getText(this.#pathOf(key, versionQuery(versionId), `${STORED}=seal`), this.#nameOf(key));
+    const document = sealIdOf(text) === id ? parseSealDocument(text) : undefined;
+    if (document === undefined) throw wrongAnswer("the encrypted object was replaced while it was being read");
+    return { storedHeaders: document.headers, checksum: document.checksum, isVerified: true, mayHaveRandomEtag: false };
   }
 
   /** Content that arrives the same in each try proves no damage, unless the service is known to use MD5s as ETags. */
@@ -278,9 +291,17 @@ export class RemoteBucket implements SourceBucket {
     return this.#connection.retrying(() => this.#connection.getXml(this.#pathOf(key, ...query), this.#nameOf(key), roots));
   }
 
-  #get(object: RemoteObject, options: GetOptions): Promise<IncomingMessage> {
+  /** Of an object that is encrypted with a client's key, qdfs serves the stored bytes (stored-bytes.ts). */
+  async #get(object: RemoteObject, options: GetOptions): Promise<IncomingMessage> {
     const { key, versionId } = object;
-    return this.#connection.get(this.#pathOf(key, versionQuery(versionId)), this.#nameOf(key), { ...options, listed: object });
+    const get = (query: string): Promise<IncomingMessage> =>
+      this.#connection.get(this.#pathOf(key, versionQuery(versionId), query), this.#nameOf(key), { ...options, listed: object });
+    try {
+      return await get("");
+    } catch (error) {
+      if (!this.#connection.isQdfs || !isSealedRefusal(error)) throw error;
+      return await get(`${STORED}=content`);
+    }
   }
 
   #nameOf(key: string): string {

@@ -12,6 +12,8 @@ export interface OpenedObject {
   readonly body: AsyncIterable<Uint8Array> | Uint8Array;
   /** Further headers that the version stores as they are, such as its checksums and the sizes of its parts. */
   readonly storedHeaders?: Readonly<Record<string, string>>;
+  /** The xxh3 checksum that the content must have, if the source knows it. */
+  readonly checksum?: string;
   /** The source checks the content itself, so the import does not compare it with the ETag. */
   readonly isVerified?: boolean;
   /** If the ETag is not the MD5 of the content, that is no damage, and the copy gets an ETag that does not look like one. */

@@ -10,6 +10,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { PUBLIC_ACL } from "../../core/bucket-settings/public-acl.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../../core/limits.ts";
+import { SEALED } from "../../core/register/sealed.ts";
 import { STORAGE_CLASSES } from "../../core/wire/object-labels.ts";
 import { algorithmOf } from "./checksums.ts";
 import type { XmlNode } from "./parse-xml.ts";
@@ -56,7 +57,7 @@ export const EARLIER_ORIGINS = "x-qdfs-earlier-origins";
 export const ORIGINS = "x-qdfs-origins";
 const EARLIER_ORIGINS_MAX = 8;
 /** Stored headers that are not sent as they are. */
-const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, EARLIER_ORIGINS, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER];
+const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, EARLIER_ORIGINS, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER, SEALED];
 
 /** Where an imported version comes from: its ID and time at the other service. They are stored in the header UPLOAD. */
 export interface Origin {
@@ -102,7 +103,7 @@ export function originHeaders(
   for (; entries.length > 0; entries.splice(-2, 1)) {
     if (entries.length > EARLIER_ORIGINS_MAX) continue;
     const headers = { ...own, [EARLIER_ORIGINS]: entries.join(",") };
-    if (Buffer.byteLength(JSON.stringify({ ...others, ...headers })) <= HEADERS_BYTES_MAX) return headers;
+    if (Buffer.byteLength(JSON.stringify({ ...others, ...headers, [SEALED]: undefined })) <= HEADERS_BYTES_MAX) return headers;
   }
   return own;
 }

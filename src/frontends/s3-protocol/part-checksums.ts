@@ -4,8 +4,8 @@
  */
 
 import type { FileVersion } from "../../client/types.ts";
-import { textBytes } from "../../core/base/bytes.ts";
 import { HEADERS_BYTES_MAX } from "../../core/limits.ts";
+import { headerBytes } from "../../core/register/sealed.ts";
 import { PARTS, partSizes } from "./attributes.ts";
 import { algorithmOf, isChecksum } from "./checksums.ts";
 
@@ -32,7 +32,7 @@ export function withPartChecksums(headers: Headers, parts: readonly { readonly h
 
 /** Whether these headers fit into the size limit of a version. */
 export function fits(headers: Headers): boolean {
-  return textBytes(headers) <= HEADERS_BYTES_MAX;
+  return headerBytes(headers) <= HEADERS_BYTES_MAX;
 }
 
 /**
@@ -47,7 +47,7 @@ export function withinLimit(headers: Headers): Headers {
 
 /** The changes to a version's headers, which also remove the checksums of the parts if their room is needed. */
 export function makingRoom(stored: Headers, changes: Headers): Headers {
-  const isFull = stored[PART_CHECKSUMS] !== undefined && textBytes({ ...stored, ...changes }) > HEADERS_BYTES_MAX;
+  const isFull = stored[PART_CHECKSUMS] !== undefined && headerBytes({ ...stored, ...changes }) > HEADERS_BYTES_MAX;
   return isFull ? { ...changes, [PART_CHECKSUMS]: "" } : changes;
 }
 

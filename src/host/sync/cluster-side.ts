@@ -8,6 +8,7 @@ import { ifFound } from "../../core/base/if-found.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
 import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { nameBelow } from "../../core/base/relative-path.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import { Kind, type ListEntry } from "../../core/wire/messages.ts";
 import { findLeftOut } from "../../frontends/buckets/left-out.ts";
 import { author } from "../local/author.ts";
@@ -189,6 +190,7 @@ export class ClusterSide implements TreeSide {
       return await work({ attributes, properties: attributes, content: new Uint8Array() });
     }
     const result = await this.#client.get(location, { ...this.#options.get, version });
+    refuseSealed(location, result.version);
     const large = largeFile(result, this.#options.get);
     return await work({
       attributes: result.version,
@@ -232,6 +234,7 @@ export class ClusterSide implements TreeSide {
 
   async setProperties({ location, kind, version = 0 }: TreeItem, properties: Properties): Promise<void> {
     const { version: found } = await asDirect(this.#client).stat(location, { version });
+    refuseSealed(location, found);
     const [id, by] = [{ version, random: found.operation.random }, author()];
     if (updateFor(properties, found) === "new version") {
       // A copy onto itself shares its chunks, so no content is sent again.

@@ -8,6 +8,7 @@ import { ROOT, typedName } from "../../core/base/path.ts";
 import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { PROBE_MS } from "../../core/limits.ts";
+import { isSealedRefusal } from "../../core/register/sealed.ts";
 
 /** Errors that say nothing about the path. */
 const UNKNOWN: readonly ErrorCode[] = [
@@ -65,5 +66,10 @@ export async function refuseMissing(client: FileAccess, path: Path): Promise<voi
  * @throws QdfsError QUORUM_UNAVAILABLE: no replica answers
  */
 export async function exists(client: FileAccess, name: Path): Promise<boolean> {
-  return (await ifFound(client.get(name, { consistency: "eventual", timeoutMs: 2 * PROBE_MS }))) !== undefined;
+  try {
+    return (await ifFound(client.get(name, { consistency: "eventual", timeoutMs: 2 * PROBE_MS }))) !== undefined;
+  } catch (error) {
+    if (isSealedRefusal(error)) return true; // over gRPC, a get is refused at once
+    throw error;
+  }
 }

@@ -11,6 +11,7 @@ import { directoriesAbove } from "../../core/base/register-name.ts";
 import type { Batch } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
 import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
 import { withProgress } from "./large-file.ts";
@@ -159,6 +160,9 @@ async function syncProperties(job: Job, item: TreeItem, existing: TreeItem | und
   if (source.isLocal || (target.isLocal && job.samplesLeft-- <= 0)) return false;
   const [wanted, found] = await Promise.all([source.properties?.(item), existing && target.properties?.(existing)]);
   if (wanted === undefined) return false;
+  // A copy that a restore or a mirror has made is the same only while it has the same key.
+  if (found !== undefined && found.headers[SEALED] !== wanted.headers[SEALED])
+    refuseSealed(item.location, { ...item, ...wanted });
   const isStale = existing !== undefined && found !== undefined && updateFor(wanted, found) !== "none";
   if (isStale) await writer.setProperties(existing, wanted);
   options.lacks?.compare(item.location, wanted, found && !isStale ? found : copyIn(target, wanted));

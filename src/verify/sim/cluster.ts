@@ -18,6 +18,7 @@ import { REST_AFTER_MS } from "../../core/base/concurrency/rest.ts";
 import { assert, codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import type { NodeWrites } from "../../core/datanode-ports.ts";
@@ -471,7 +472,12 @@ export class SimCluster {
       runtime: proc,
       control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>
-        new MemorySessionDialer(network, endpoint, proc, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
+        new MemorySessionDialer(network, endpoint, proc, counter, () => ({
+          clusterId: clusterId(),
+          node: 0,
+          version: VERSION,
+          storeLevel: STORE_LEVEL,
+        })),
       bulk: new MemoryBulkClient(network, endpoint, proc, this.shape.stagesChunks),
     }).then(
       (client) => {

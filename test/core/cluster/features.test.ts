@@ -19,6 +19,7 @@ test.each([
   ["leadingSlashes", "storeLevel", 5],
   ["fingerprintedStripes", "storeLevel", 6],
   ["largeInline", "storeLevel", 6],
+  ["customerKeys", "storeLevel", 6],
 ])("%s is available from %s %d, whatever the other level is", (feature, scale, level) => {
   expect(hasFeature({}, feature)).toBe(false);
   expect(hasFeature({ format: 9, storeLevel: 9, [scale]: level - 1 }, feature)).toBe(false);

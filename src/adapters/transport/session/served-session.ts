@@ -34,7 +34,7 @@ function introduced(caller: Caller, { node, storeLevel = 0 }: Hello): Caller {
   const { grant } = caller;
   const isProved = caller.node !== 0 || (grant !== undefined && grant.role !== "datanode");
   if (isProved && node !== caller.node) throw new QdfsError("ACCESS_DENIED", `${grant?.name} claims to be ${nodeName(node)}`);
-  return node === 0 ? { ...caller, node } : { ...caller, node, storeLevel };
+  return { ...caller, node, storeLevel };
 }
 
 export class ServedSession {

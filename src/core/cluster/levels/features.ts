@@ -66,6 +66,8 @@ const FEATURES = {
   fingerprintedStripes: { scale: "storeLevel", level: 6 },
   /** Content of up to LARGE_INLINE_BYTES_MAX can be stored inline (inline-limit.ts). */
   largeInline: { scale: "storeLevel", level: 6 },
+  /** A version can be encrypted with a client's key (register/sealed.ts). DataNodes refuse its head to older clients. */
+  customerKeys: { scale: "storeLevel", level: 6 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

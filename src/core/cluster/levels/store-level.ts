@@ -1,6 +1,7 @@
 /**
  * The store level: which fields of maps and heads the servers may write (P45). It binds servers only, because clients write
- * neither, and pass over fields that they do not know. Level 0 has no such fields. Pure.
+ * neither, and pass over fields that they do not know. The exception is a file that is encrypted with a client's key, whose head
+ * older clients do not get. Level 0 has no such fields. Pure.
  *
  * Up to level 5, the level rises when a feature first needs it. An existing store gets a higher one only from `UPGRADE_COMMAND`.
  * Until then, the servers can go back to the release before. features.ts lists which feature needs which level.

@@ -7,6 +7,7 @@ import { formatDuration } from "../../../core/base/units.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import { S3_PRESIGNED_SEC_MAX } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { refuseSealed } from "../../../core/register/sealed.ts";
 import { contentTypeOf } from "../../s3-protocol/attributes.ts";
 import type { AccessKey } from "./open-keys.ts";
 import { S3Keys } from "./s3-keys.ts";
@@ -33,7 +34,7 @@ export interface ShareLink {
   readonly untilMs: number;
 }
 
-/** @throws QdfsError BAD_USAGE, NOT_FOUND, ACCESS_DENIED: the client may not read the file */
+/** @throws QdfsError BAD_USAGE, NOT_FOUND, ACCESS_DENIED: the client may not read the file; NOT_ALLOWED: it is sealed */
 export async function shareLink(
   client: Client,
   runtime: Pick<Runtime, "clock" | "random">,
@@ -45,6 +46,7 @@ export async function shareLink(
     throw new QdfsError("BAD_USAGE", `a link lasts from 1 s to ${formatDuration(S3_PRESIGNED_SEC_MAX * 1_000)}`);
   if (!/^[\w.-]+$/.test(region)) throw new QdfsError("BAD_USAGE", `${JSON.stringify(region)} is not a region, such as us-east-1`);
   const { version } = await client.stat(path);
+  refuseSealed(path, version);
   const segments = path.split("/");
   const [, bucket = "", name] = segments;
   if (name === undefined || bucket === "")

@@ -3,6 +3,7 @@
 import type { ObjectAttributes } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { FILE_BYTES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../../../core/limits.ts";
+import { headerBytes } from "../../../core/register/sealed.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 
 /** Placeholder for size checks, as long as the real MD5, which is known only after the upload. */
@@ -18,7 +19,7 @@ export function checkSize(sizeBytes: number | undefined): void {
 /** `headers` must include those that the gateway adds later, with values of the same length. @throws S3Error MetadataTooLarge */
 export function checkAttributeSizes({ metadata = {}, headers = {} }: ObjectAttributes): void {
   check("The user metadata of the object", textBytes(metadata), METADATA_BYTES_MAX);
-  check("The headers and tags of the object, with its ETag and checksum,", textBytes(headers), HEADERS_BYTES_MAX);
+  check("The headers and tags of the object, with its ETag and checksum,", headerBytes(headers), HEADERS_BYTES_MAX);
 }
 
 function check(what: string, Size: number, MaxSizeAllowed: number): void {

@@ -7,6 +7,7 @@ import type { FileVersion } from "../../../client/types.ts";
 import { assert, codeOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
+import { isSealed } from "../../../core/register/sealed.ts";
 import { storedVersions } from "../../buckets/versions.ts";
 import { wrongAnswer } from "../../s3-client/connection.ts";
 import { looksLikeMd5, mayEtagBeMd5 } from "../../s3-client/etag.ts";
@@ -90,6 +91,7 @@ export async function copyVersion(
   }
   let made: VersionId | undefined;
   await remote.read(object, async (opened) => {
+    if (isSealed({ headers: opened.storedHeaders ?? {} })) await client.requireCustomerKeys();
     const added = await taggingAndLock(remote, object, opened.headers);
     const origin = keepsTime || object.versionId !== undefined ? object : undefined;
     await prepare?.();
@@ -117,7 +119,7 @@ export async function taggingAndLock(
 async function store(
   client: Client,
   path: Path,
-  { headers, etag, body, storedHeaders, isVerified, mayHaveRandomEtag, wrongMd5, prepared, resumeKey }: OpenedObject,
+  { headers, etag, body, storedHeaders, checksum, isVerified, mayHaveRandomEtag, wrongMd5, prepared, resumeKey }: OpenedObject,
   added: Readonly<Record<string, string>>,
   origin: RemoteObject | undefined,
   options: ObjectPutOptions,
@@ -137,5 +139,6 @@ async function store(
   const modifiedAtMs = attributes.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
   if (body instanceof Uint8Array) md5?.update(body);
   const content = md5 === undefined || body instanceof Uint8Array ? body : hashInTransit(body, md5);
-  return await client.put(path, content, { ...attributes, ...options, modifiedAtMs, headers: written, prepared, resumeKey });
+  const described = { modifiedAtMs, headers: written, expectedChecksum: () => checksum };
+  return await client.put(path, content, { ...attributes, ...options, ...described, prepared, resumeKey });
 }

@@ -153,6 +153,8 @@ def set_attributes(descriptor, version):
 
 
 def extract(backup, root, path, version):
+    if "x-qdfs-sealed" in version.get("headers", {}):
+        raise ValueError("it is encrypted with a client's key (SSE-C); restore it into a store, and read it there with that key")
     *above, name = map(local_name, path[1:].split("/"))
     with opened_directory(root, above) as parent:
         name = free_name(parent, name)

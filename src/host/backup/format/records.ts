@@ -76,6 +76,8 @@ const ListReference = v.strictObject({
   first: FilePath,
   last: FilePath,
   lines: Count,
+  /** Some versions are encrypted with a client's key. Releases up to 0.9.0 do not know this field, and refuse the generation. */
+  hasCustomerKeys: v.optional(v.literal(true)),
   /** The size and the hash are those of the stored file. */
   sizeBytes: Count,
   sha256: v.string(),

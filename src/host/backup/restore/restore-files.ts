@@ -3,7 +3,6 @@
 import type { Client } from "../../../client/client.ts";
 import { damagedRecordIn } from "../../../client/files/damaged-record.ts";
 import type { VersionId } from "../../../client/objects.ts";
-import { textBytes } from "../../../core/base/bytes.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
 import { assert, codeOf, ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
@@ -15,6 +14,7 @@ import { type BucketSettings, defaultSettings, rulesInForce } from "../../../cor
 import { withoutLock } from "../../../core/cluster/retention/locks.ts";
 import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { headerBytes, isSealed } from "../../../core/register/sealed.ts";
 import type { Version } from "../../../core/wire/messages.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
 import { Windows } from "../../../frontends/buckets/windows.ts";
@@ -246,6 +246,8 @@ export class FileRestore {
     const isDamaged = repair !== undefined && (await this.#damageOf(path, stored[0])) !== undefined;
     const steps = isDamaged ? [repair] : plan.steps;
     assert(difference === undefined || steps.length === 0, "a file that is reported as left alone is not written");
+    // The whole file waits, because a skipped version could not be put below the others later.
+    if (steps.some(({ version }) => isSealed(version))) await this.#job.client.requireCustomerKeys();
     const counts = this.#counts;
     const one = isMarker(path) ? 0 : 1;
     const { top, isWhole } = await this.#writeSteps(path, stored, steps);
@@ -373,7 +375,7 @@ function headersOf(version: SavedVersion, { objectLock }: BucketSettings): Versi
   const headers = { ...saved, etag: etagOf(version) };
   const origin = { versionId: ownId(version), modifiedAt: new Date(version.writtenAtMs).toISOString() };
   const withOrigin = { ...headers, ...originHeaders(origin, originsIn(version.headers), headers) };
-  return textBytes(withOrigin) <= HEADERS_BYTES_MAX ? withOrigin : saved;
+  return headerBytes(withOrigin) <= HEADERS_BYTES_MAX ? withOrigin : saved;
 }
 
 function noneIfDamaged(error: unknown): readonly Version[] {

@@ -114,8 +114,9 @@ export class FileSaver {
     return pieces;
   }
 
-  #download({ passingBody }: FoundFile, sizeBytes: number): Promise<Piece[]> {
-    return this.#downloads.run(() => this.#cut(passingBody, sizeBytes), Math.min(sizeBytes, DOWNLOAD_BYTES));
+  /** A sealed version is saved as it is stored, and its seal is among its headers. */
+  #download(found: FoundFile, sizeBytes: number): Promise<Piece[]> {
+    return this.#downloads.run(() => this.#cut(found.asStored().passingBody, sizeBytes), Math.min(sizeBytes, DOWNLOAD_BYTES));
   }
 
   /** Cuts content into pieces of the full size, and a rest. Only a piece that arrives in several parts is copied. */

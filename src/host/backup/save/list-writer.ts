@@ -1,6 +1,8 @@
 /** Writes the lines of a generation as lists, and adds up what they refer to. */
+
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
+import { isSealed } from "../../../core/register/sealed.ts";
 import type { Backup } from "../format/backup.ts";
 import { LISTS, type Line, type ListReference, padded } from "../format/records.ts";
 import { PackUsage } from "./pack-usage.ts";
@@ -29,7 +31,7 @@ export class ListWriter {
   readonly #generation: string;
   readonly #writes = new WriteQueue();
   #count = 0;
-  #open: { readonly first: string; last: string; readonly lines: Buffer[]; length: number } | undefined;
+  #open: { readonly first: string; last: string; readonly lines: Buffer[]; length: number; hasCustomerKeys?: true } | undefined;
 
   constructor(backup: Backup, generation: string) {
     this.#backup = backup;
@@ -46,6 +48,7 @@ export class ListWriter {
     this.#open.last = path;
     this.#open.lines.push(bytes);
     this.#open.length += bytes.length;
+    if (versions.some(isSealed)) this.#open.hasCustomerKeys = true;
     if (!isMarker(path)) {
       this.totals.files += 1;
       this.totals.versions += versions.length;
@@ -69,12 +72,12 @@ export class ListWriter {
 
   async #writeOpen(): Promise<void> {
     if (this.#open === undefined) return;
-    const { first, last, lines } = this.#open;
+    const { lines, length: _, ...described } = this.#open;
     this.#open = undefined;
     const index = this.#count++;
     const name = `${LISTS}${this.#generation}/${padded(index)}`;
     const bytes = Buffer.concat(lines);
-    this.references[index] = { name, first, last, lines: lines.length, ...(await this.#backup.writeText(name, bytes)) };
+    this.references[index] = { name, ...described, lines: lines.length, ...(await this.#backup.writeText(name, bytes)) };
     freeBytes(bytes);
   }
 }
