@@ -145,6 +145,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
       target: this.to,
       isRecursive,
       at: this.typedMoment,
+      move: this.participle === "moved" && !this.dryRun ? { asNamed: this.asNamed } : undefined,
       aim: (line: string) => aimAtSameCluster(line, this),
     };
     if (this.#named === undefined) await warnOfLocalPath(client, output, typed);

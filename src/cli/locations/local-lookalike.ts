@@ -1,10 +1,11 @@
 /** Arguments of cp and mv that seem to be meant for the local disk. They are valid in the cluster, so they only get a warning. */
 import { existsSync } from "node:fs";
-import { dirname, isAbsolute, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import type { Client } from "../../client/connect.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
-import { isExact, ROOT } from "../../core/base/path.ts";
+import { isExact, parseDirectoryPath, ROOT } from "../../core/base/path.ts";
 import { shellCommand, shellQuote } from "../../core/base/shell.ts";
+import { looksLikeFile } from "../../host/sync/collisions.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
 
@@ -14,6 +15,8 @@ export interface TypedCopy {
   readonly target: string;
   readonly isRecursive: boolean;
   readonly at: string | undefined;
+  /** Set if the sources are gone afterwards. `asNamed` is the flag -T. */
+  readonly move?: { readonly asNamed: boolean } | undefined;
   /** Makes a suggested command use the same cluster. */
   readonly aim: (command: string) => string;
 }
@@ -29,7 +32,7 @@ export async function warnOfLocalPath(client: Client, output: Output, typed: Typ
     );
   const upload = aim(shellCommand`qdfs put ${isRecursive ? ["-r"] : []} ${sources} ${target}`);
   for (const source of sources) if (await isLocalPlace(client, source)) return warn(source, `To upload, run \`${upload}\``);
-  if (await isLocalTarget(client, sources, target)) warn(target, `To download, run \`${downloadCommand(typed)}\``);
+  if (await isLocalTarget(client, sources, target)) warn(target, await downloadAdvice(client, typed));
 }
 
 /**
@@ -43,9 +46,27 @@ export async function warnOfNewFolder(client: Client, output: Output, typed: Typ
   if (top !== undefined && !existsSync(top) && (await isDirectory(client, top).catch(ignoreFailure)) !== false) return;
   output.warning(
     `warning: nothing is downloaded. ${shellQuote(target)} does not exist on this machine, so it is taken as a path in the ` +
-      `cluster. To download, run \`${downloadCommand(typed)}\``,
+      `cluster. ${await downloadAdvice(client, typed)}`,
     { looksLocal: target },
   );
+}
+
+/** After a move, the files must be downloaded from their new place. */
+async function downloadAdvice(client: Client, given: TypedCopy): Promise<string> {
+  const { sources, target, move } = given;
+  // `get -r` would take the target of a single file for a directory.
+  const typed = { ...given, isRecursive: given.isRecursive && !(await isOneFile(client, sources).catch(ignoreFailure)) };
+  if (move === undefined) return `To download, run \`${downloadCommand(typed)}\``;
+  const isInto =
+    !move.asNamed &&
+    (target.endsWith("/") || sources.length > 1 || (await isDirectory(client, parseDirectoryPath(target)).catch(ignoreFailure)));
+  const moved = isInto ? sources.map((source) => join(target, basename(source))) : [target];
+  return `To download the moved files, run \`${downloadCommand({ ...typed, sources: moved })}\``;
+}
+
+async function isOneFile(client: Client, [source, ...others]: readonly string[]): Promise<boolean> {
+  if (source === undefined || others.length > 0 || source.endsWith("/")) return false;
+  return await looksLikeFile(client, parseDirectoryPath(source));
 }
 
 function downloadCommand({ sources, target, isRecursive, at, aim }: TypedCopy): string {

@@ -168,3 +168,16 @@ test("the doctor suggests one backup, of the store that it has examined", async 
   const { stdout } = await cluster.run(["doctor", "--supernode", cluster.address]);
   expect(`${stdout}`.match(/# qdfs --supernode \S+ backup.*/g)).toEqual([expect.stringContaining("--to TARGET")]);
 });
+
+test.each([
+  ["qdfs:/moving/0", "LOCAL/usb0/folder", "usb0/folder/a"],
+  ["qdfs:/moving/1/a", "LOCAL/usb1/folder/", "usb1/folder/a"],
+  ["qdfs:/moving/2/a", "LOCAL/usb2/b", "usb2/b"],
+  ["/moving/3/a", "LOCAL/tree/moved", "tree/moved"],
+])("the download that `mv %s %s` suggests finds the moved files", async (source, target, downloaded) => {
+  await qdfs(`cp -r /stored ${/\/moving\/\d/.exec(source)[0]}`);
+  const [, directory, get] = /`(?:mkdir -p (\S+) && )?qdfs (get .*)`/.exec(await qdfs(`mv ${source} ${target}`));
+  if (directory !== undefined) mkdirSync(directory, { recursive: true });
+  await qdfs(get);
+  expect(readFileSync(`${local}/${downloaded}`, "utf8")).toBe("content");
+});
