@@ -195,20 +195,26 @@ export function formatQuorumStatus({ policy, quorums, waitingFor }: StatusReply)
 
 /** The progress of rebalancing, one or more lines. */
 export function formatRebalance(rebalance: Rebalance): readonly string[] {
-  const { moving, waiting, moved, files, chunks, sizeBytes, waitsFor, filesLeft = 0, remainingMs = 0 } = rebalance;
+  const { moving, waiting, moved, files, chunks, sizeBytes } = rebalance;
   const parts = [
     `${formatCount(moving)} of ${formatMany(moving + waiting + moved, "partition")} in progress`,
     `${formatCount(moved)} done`,
   ];
   const verified = rebalance.verifiedBytes ? `, ${formatSize(rebalance.verifiedBytes)} verified` : "";
   const carried = `${formatFiles(files)}, ${formatMany(chunks, "chunk")} processed, ${formatSize(sizeBytes)} copied${verified}`;
+  return [`rebalancing: ${parts.join(", ")}; ${carried}`, ...formatOutlook(rebalance, "  ")];
+}
+
+/** How much of a rebalancing is left, and what it waits for. The first line begins with `lead`. */
+export function formatOutlook(rebalance: Rebalance, lead: string): readonly string[] {
+  const { waitsFor, filesLeft = 0, remainingMs = 0 } = rebalance;
   const outlook = [
     `${Math.floor(100 * copiedShare(rebalance))} % complete`,
     ...(filesLeft > 0 ? [`${formatFiles(filesLeft)} left`] : []),
     ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
   ];
   const waits = waitsFor.map((what) => `  waiting: ${what}`);
-  return [`rebalancing: ${parts.join(", ")}; ${carried}`, `  ${outlook.join(", ")}`, ...waits];
+  return [`${lead}${outlook.join(", ")}`, ...waits];
 }
 
 /** The share of a rebalancing that is complete, from 0 to 1. A SuperNode before 0.3.0 does not report `copied`. */

@@ -5,6 +5,7 @@
  */
 
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { EMPTY_PLACE } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, isReplica } from "../../core/cluster/map/map.ts";
 import type { StripeRow } from "../../core/datanode-ports.ts";
 import { NodeState, type StorageReport } from "../../core/wire/messages.ts";
@@ -42,7 +43,7 @@ export function assess(conditions: Conditions, { chunk, sizeBytes, recorded }: I
   const spare = recorded?.hasCopy === false ? recorded.stripe.holders.filter(isUp).length - recorded.stripe.k : undefined;
   const isWhole = spare !== undefined && spare === recorded?.stripe.m;
   if (next?.step === "restore-copy" && isWhole && !hasRoomForCopies) return { next, spare, waitsFor: ["room for copies"] };
-  const waitsFor = next?.waitsFor.map((node) => (node === NO_HOLDER ? "a DataNode for an empty place" : nodeName(node)));
+  const waitsFor = next?.waitsFor.map((node) => (node === NO_HOLDER ? EMPTY_PLACE : nodeName(node)));
   return { next, spare, waitsFor: waitsFor ?? [] };
 }
 

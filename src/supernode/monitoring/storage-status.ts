@@ -1,7 +1,7 @@
 /** Sums up what the DataNodes report of shards and stripes. Pure. */
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { formatMany } from "../../core/base/units.ts";
-import { waitingPlaces } from "../../core/cluster/capacity/storage.ts";
+import { EMPTY_PLACE, waitingPlaces } from "../../core/cluster/capacity/storage.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
 import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../core/wire/messages.ts";
@@ -57,11 +57,7 @@ export function storageStatus(map: ClusterMap, heard: HeartbeatLookup, nowMs: nu
   // A new leader has not heard every DataNode yet.
   const current = up.length > 0 && present.every((node) => node.state === NodeState.DOWN || isCurrent(node));
   const away = present.filter((node) => !up.includes(node));
-  const reasons = [
-    ...away.map(({ number }) => nodeName(number)),
-    ...(counts.waitingPlaces > 0 ? [`DataNodes for ${formatMany(counts.waitingPlaces, "empty place")}`] : []),
-    ...reports.flatMap(({ waitsFor }) => (waitsFor === "" ? [] : [waitsFor])),
-  ];
+  const reasons = obstaclesOf(away, counts.waitingPlaces, reports);
   const isAsWished =
     !reports.some(({ stale }) => stale) &&
     counts.waitingBytes + counts.restoringBytes + counts.uncheckedBytes + counts.unreadable + counts.moving === 0;
@@ -72,7 +68,7 @@ export function storageStatus(map: ClusterMap, heard: HeartbeatLookup, nowMs: nu
   const isMoving = map.partitions.some(({ sets }) => sets.length > 1);
   return {
     ...counts,
-    waitsFor: [...new Set(reasons)].slice(0, REASONS_MAX),
+    waitsFor: reasons.slice(0, REASONS_MAX),
     current,
     settled: current && isAsWished && isCollected && !isMoving && away.length + counts.waitingPlaces === 0,
     ageMs: Math.ceil(Math.max(0, ...up.map(({ number }) => nowMs - (heard(number)?.heardMs ?? nowMs)))),
@@ -91,4 +87,20 @@ function meanReplicas({ partitions }: ClusterMap, nodes: ReadonlySet<NodeNumber>
     0,
   );
   return Math.max(1, all / Math.max(1, partitions.length));
+}
+
+/** Names each obstacle once. A report has a list of them, which mostly repeats what the map and the other reports say. */
+function obstaclesOf(away: readonly Node[], emptyPlaces: number, reports: readonly StorageReport[]): readonly string[] {
+  const reasons = away.map(({ number }) => nodeName(number));
+  const named = new Set(["", ...reasons]);
+  if (emptyPlaces > 0) {
+    reasons.push(`DataNodes for ${formatMany(emptyPlaces, "empty place")}`);
+    named.add(EMPTY_PLACE);
+  }
+  for (const { waitsFor } of reports) {
+    const further = waitsFor.split(", ").filter((what) => !named.has(what));
+    for (const what of further) named.add(what);
+    if (further.length > 0) reasons.push(further.join(", "));
+  }
+  return reasons;
 }

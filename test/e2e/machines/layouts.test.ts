@@ -42,6 +42,33 @@ for (const { disks, code, flags = [], env = {}, printed } of [
     await store.expectReadable();
   });
 
+test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command that its recovery prints", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 6);
+  const { machine } = store;
+  store.env = { MINIO_STORAGE_CLASS_STANDARD: "EC:3" };
+  await store.create();
+  await machine.ok(["storage", "set", "3+3", "--drop-copies-after", "0s", "--until-done"]);
+  await store.takeAway(4, 5, 6);
+  const { exit, stdout, stderr } = await machine.run(["recover", "--accept-loss"]);
+  expect(exit, stderr).toBe(0);
+  expect(stdout.toString()).toContain("with 3 copies of each file");
+  expect(stderr).not.toMatch(/empty place|in shards|in progress/);
+  const [, raise = ""] = /does not return to 4 copies by itself.* run: qdfs (.*)/.exec(stderr) ?? [];
+  expect(raise).toBe("quorum set majority,n=4");
+  await store.expectReadable();
+
+  for (const disk of [4, 5, 6]) await store.insertNew(disk);
+  await store.boot();
+  const doctor = async (): Promise<string> => (await machine.run(["doctor"])).stdout.toString();
+  await store.untilWhole(3);
+  expect(await doctor()).toContain(`> qdfs ${raise}\n`);
+  await machine.ok(raise.split(" "));
+  expect(await doctor()).not.toContain("too few copies");
+  expect(await machine.ok(["storage"])).toContain("3 disks may fail without loss of data");
+  await store.expectReadable();
+});
+
 test.if(WITH_MACHINES)("the code that a first start on another port suggests is set by the printed command", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 4);

@@ -20,13 +20,19 @@ import { deadOf, writesEverywhere } from "../../../core/cluster/map/standing.ts"
 import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
+import { formatOutlook } from "../../../core/views/cluster.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
-import { REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { warnIfSurvivorsGrow } from "../../administration/room-check.ts";
-import { waitFor } from "../../administration/wait.ts";
+import { type Progress, waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 import { adviseIfInterrupted } from "../../process/signals.ts";
+
+/** A recovery does not wait for shards, so it does not report on them. */
+const PROGRESS: Progress = {
+  lines: ({ rebalance }) => (rebalance === null ? [] : formatOutlook(rebalance, "recovering: ")),
+  shownBy: "qdfs status",
+};
 
 export class RecoverCommand extends ClientCommand {
   static override paths = [["recover"]];
@@ -141,7 +147,7 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
     const [hadSuperNode, mayHoldLostData] = [superNodesOn(map, machine).length > 0, plan.losing + plan.losingShards > 0];
     output.notice(formatSecretsLeft({ machine, hadSuperNode, keepsAccounts: false, mayHoldLostData }));
   }
-  await waitFor(client, output, inService(), REPAIR_PROGRESS);
+  await waitFor(client, output, inService(), PROGRESS);
   // If no DataNode was ever given up, a low N is the operator's choice.
   if (lostNodes.length + deadOf(map).size + (map.gone?.length ?? 0) === 0) return;
   await repair?.({ step: "await-copies", copies: quorum.n });

@@ -59,6 +59,9 @@ export function shardHoldersOf({ storage }: ClusterMap, partition: number): read
   return storage.holders.slice(partition * places, (partition + 1) * places);
 }
 
+/** What a DataNode reports as the obstacle of a shard whose place has no holder. */
+export const EMPTY_PLACE = "a DataNode for an empty place";
+
 /** The number of unassigned shard positions in all partitions: those that no DataNode may take. */
 export function waitingPlaces({ storage }: ClusterMap): number {
   return storage?.holders.filter((node) => node === NO_HOLDER).length ?? 0;
