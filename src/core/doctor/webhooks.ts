@@ -3,10 +3,18 @@ import { formatDuration, formatMany } from "../base/units.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
+/** The step that helps if a webhook answers with this status. Undefined unless it is a redirect. */
+export function redirectAdvice(status: number): string | undefined {
+  return status >= 300 && status < 400
+    ? "Set the webhook's URL to the target of its redirect. The gateway follows only a few redirects with 307 or 308, to the same scheme, host and port"
+    : undefined;
+}
+
 export function webhookFindings({ refusals = [] }: Observations): readonly DoctorFinding[] {
   return refusals.map(({ webhook, bucket, count, objects }) => {
     const what = `the webhook ${webhook} refuses the notifications of ${formatMany(count, "object")} in the bucket ${bucket}`;
     const advice =
+      objects.map(({ status }) => redirectAdvice(status)).find(Boolean) ??
       "The gateway retries them. Let the web server accept them, or change the bucket's rules so that they do not match";
     const examples = objects.map(({ key, status }) => `${bucket}/${key}: HTTP status ${status}`);
     return finding("webhook-refuses", "warning", `${what}. ${advice}`, { count, examples });

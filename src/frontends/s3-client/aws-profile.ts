@@ -61,6 +61,10 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
     const message = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to the keys of the other service";
     if (hasKeys) throw new QdfsError("BAD_USAGE", `${message}: one of them is missing`);
     const hint = "for a profile with a role or with single sign-on, `aws configure export-credentials --format env` prints them";
+    if (chosen !== undefined) {
+      const cause = `the profile ${JSON.stringify(name)} does not exist, or has no keys`;
+      throw new QdfsError("BAD_USAGE", `${cause}. Check its name, or leave --profile out and ${message}`, { hint });
+    }
     throw new QdfsError("BAD_USAGE", `${message}: the profile ${JSON.stringify(name)} in ${directory} has none`, { hint });
   }
   const merged = new Map([...configFile.section(`profile ${name}`, name), ...credentialsFile.section(name)]);

@@ -15,6 +15,7 @@ import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { LineLimit } from "../../../core/base/line-limit.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
 import { type Mark, type Progress, resumePoint } from "../../../core/bucket-settings/webhook-progress.ts";
+import { redirectAdvice } from "../../../core/doctor/webhooks.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
 import { storedVersions } from "../../buckets/versions.ts";
@@ -150,10 +151,12 @@ export class BucketNotifier {
   #setAside(key: string, change: WatchedVersion, status: number): boolean {
     if (this.#refused.size === 0) this.#beforeRefused = this.#events.position;
     const hasRoom = this.#refused.add(key, change, status);
+    const advice = redirectAdvice(status);
     if (hasRoom)
       this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and those of other objects are still sent", {
         key,
         status,
+        ...(advice !== undefined && { advice }),
       });
     else this.#warn(this.#waits, "notifications are waiting, because a webhook refuses too many objects", { key, status });
     return hasRoom;
