@@ -1,5 +1,4 @@
 /** `qdfs help`: one line for each command. It loads only the list of commands, not the commands. */
-import { andList } from "../../core/base/text.ts";
 import { VERSION } from "../../core/base/version.ts";
 import { type Term, termList, wrap } from "../help/layout.ts";
 import { TOPICS } from "../help/topics.ts";
@@ -56,7 +55,7 @@ export function fullOverview(): string {
     USAGE,
     ...firstSteps(),
     "",
-    `The basic commands are ${andList(BASICS)}.`,
+    `The basic commands are ${BASICS.slice(0, -1).join(", ")} and ${BASICS.at(-1)}.`,
     ...sectionLines([...sections, { title: "Topics of `qdfs help`", entries: TOPICS }]),
     "",
     MORE,

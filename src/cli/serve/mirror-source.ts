@@ -6,8 +6,8 @@ import type { RunOptions, SourceService } from "../../frontends/s3/mirror/run.ts
 import { listBuckets, RemoteSource } from "../../frontends/s3/mirror/source.ts";
 import { serviceAddress } from "../../frontends/s3-client/bucket-url.ts";
 import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate-bucket.ts";
+import { locateOptions } from "../locations/locate-options.ts";
 import type { Output } from "../output/output.ts";
-import { locateOptions } from "../transfers/locate-options.ts";
 
 export const EVERY_DEFAULT = "5m";
 const EVERY_MS_MIN = 1_000;

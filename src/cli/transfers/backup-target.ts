@@ -5,9 +5,9 @@ import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate
 import { BucketTarget } from "../../host/backup/target/bucket-target.ts";
 import { DirectoryTarget } from "../../host/backup/target/directory-target.ts";
 import type { Target } from "../../host/backup/target/target.ts";
+import { locateOptions } from "../locations/locate-options.ts";
 import type { Output } from "../output/output.ts";
 import { retryReporter } from "./import-bucket.ts";
-import { locateOptions } from "./locate-options.ts";
 
 /** Does not access the target yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function locateTarget(typed: string, flags: BucketFlags, output: Output): Promise<Target> {

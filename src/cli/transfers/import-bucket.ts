@@ -11,11 +11,11 @@ import { serviceAddress } from "../../frontends/s3-client/bucket-url.ts";
 import { type BucketFlags, locateBucket } from "../../frontends/s3-client/locate-bucket.ts";
 import { RemoteBucket } from "../../frontends/s3-client/remote-bucket.ts";
 import { author } from "../../host/local/author.ts";
+import { locateOptions } from "../locations/locate-options.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
-import { locateOptions } from "./locate-options.ts";
 
 /** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
 const TRIES_NOTICED = 4;
