@@ -9,11 +9,14 @@
 
 import type { FakeRuntime } from "../../adapters/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../adapters/storage/memory/memory-super-store.ts";
+import { replaced } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/client.ts";
 import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { diagnose } from "../../core/doctor/diagnose.ts";
 import { WINDOW_OPERATIONS } from "../../core/register/decide.ts";
+import { LeaveStep } from "../../core/wire/messages.ts";
 import { type DataHost, SimCluster, type SuperHost } from "./cluster.ts";
 import { type Plan, stream } from "./plan.ts";
 import type { Trace } from "./trace.ts";
@@ -109,7 +112,9 @@ class Rollback {
     const { fork } = this.#call((client) => client.examine(0));
     const expected = hasForked ? { rolledBack: [stale.dataHost.index], witnesses: [current.dataHost.index] } : undefined;
     this.#check(JSON.stringify(fork) === JSON.stringify(expected), `the doctor sees the fork ${JSON.stringify(fork)}`);
-    this.#restore(hasForked);
+    // The manual allows a restore also where the doctor advises a replacement, so both are tried.
+    if (this.#advisesReplacement(hasForked) && chance.unit() < 0.5) this.#replace();
+    else this.#restore(hasForked);
     this.#checkFiles(hasForked);
     this.#checkListed(hasForked);
   }
@@ -180,18 +185,35 @@ class Rollback {
     stale.superHost.catalogue = catalogue;
   }
 
-  /** Follows the doctor's advice. Afterwards, the idle DataNodes must stop storing records of each other. */
+  /** The doctor must advise a restore. Only without a fork, it may instead replace the rolled-back DataNode. */
+  #advisesReplacement(hasForked: boolean): boolean {
+    const advice = diagnose(this.#call((client) => client.examine(0))).flatMap(({ fix }) => fix);
+    const commands = [...new Set(advice)].filter((line) => !line.startsWith("#"));
+    const removals = commands.filter((line) => /empt|--dead/.test(line));
+    const removal = `qdfs remove --dead ${nodeName(this.#machines.stale.dataHost.disk.number)} `;
+    const isRight =
+      removals.length === 0
+        ? commands[0]?.includes("--restored") === true && (!hasForked || commands.length === 1)
+        : !hasForked && removals.every((line) => line.startsWith(removal));
+    this.#check(isRight, `the doctor advises ${advice.join("; ")}`);
+    return removals.length > 0;
+  }
+
+  #replace(): void {
+    const cluster = this.#cluster;
+    const node = this.#machines.stale.dataHost.disk.number;
+    cluster.startDataNode(cluster.addDataHost());
+    cluster.runtime.advance(SETTLE_MS);
+    this.#call((client) => client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: false }));
+    const isReplaced = (): boolean => replaced(node).isReached(this.#call((client) => client.status()));
+    for (let waitedMs = 0; waitedMs < CALL_MS_MAX && !isReplaced(); waitedMs += IDLE_MS) cluster.runtime.advance(IDLE_MS);
+    this.#check(isReplaced(), "the rolled-back DataNode is not replaced");
+  }
+
+  /** Afterwards, the idle DataNodes must stop storing records of each other. */
   #restore(hasForked: boolean): void {
     const cluster = this.#cluster;
     const { current, stale, away } = this.#machines;
-    const advice = diagnose(this.#call((client) => client.examine(0))).flatMap(({ fix }) => fix);
-    const commands = [...new Set(advice)].filter((line) => !line.startsWith("#"));
-    this.#check(
-      commands[0]?.includes("--restored") === true &&
-        !/empt|--dead/.test(commands.join()) &&
-        (!hasForked || commands.length === 1),
-      `the doctor advises ${advice.join("; ")}`,
-    );
     for (const machine of [current, stale, away]) this.#switchOff(machine);
     current.superHost.isRestored = true;
     cluster.startSuperNode(current.superHost);
