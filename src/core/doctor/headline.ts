@@ -150,6 +150,10 @@ export function headline(
     const sentence = `All files can be read, but large ones cannot be written: ${nodeList(refusing)} cannot create files.`;
     return { severity: "critical", short: "Disk full", sentence };
   }
+  if (status?.raised.some(({ alarm }) => alarm.kind === "restored")) {
+    const sentence = `Files may be missing or outdated: a directory was salvaged or restored, and nobody has confirmed that yet${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "warning", short: "Restore unconfirmed", sentence };
+  }
   const well = "All files can be read and written";
   if (away.length > 0)
     return { severity: "warning", short: `${formatMany(away.length, "node")} down`, sentence: `${well}, but ${why}.` };

@@ -113,6 +113,7 @@ describe("the first line agrees with the findings below it", () => {
   test.each([
     ["an unreadable database", observationsOf(raisedBy("unreadable"))],
     ["a missing log", observationsOf(raisedBy("missing-log"))],
+    ["a salvage that nobody has confirmed", observationsOf(raisedBy("restored"))],
     ["read errors in files that were not compared", { ...observationsOf(raisedBy("read-error")), files: undefined }],
     ["a damaged record that only an alarm names", { ...observationsOf(), damagedRecords: ["/a"] }],
     ["a lost old version", { ...observationsOf(), lost: [{ path: "/a", version: 1, isCurrent: false }] }],
