@@ -28,7 +28,7 @@ export type Progress = v.InferOutput<typeof Progress>;
 /** `places` is not a `v.record`, which would drop a bucket called "constructor". */
 export const StoredLease = v.object({
   gateway: v.string(),
-  /** resting: the holder renews the lease rarely. awaited: another gateway waits, so the holder must not do that. */
+  /** resting: the holder renews the lease less often. awaited: another gateway waits, so the holder must not do that. */
   pace: v.optional(v.string()),
   places: v.custom<ProgressByBucket>(
     (value) => value instanceof Object && Object.values(value).every((one) => v.is(Progress, one)),

@@ -1,8 +1,9 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
-import { beforeEach, describe, expect, test } from "bun:test";
+import { beforeEach, describe, expect, spyOn, test } from "bun:test";
 import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
 import { webhookName } from "../../../src/core/base/register-name.ts";
 import type { ProgressByBucket } from "../../../src/core/bucket-settings/webhook-progress.ts";
+import { Lease } from "../../../src/frontends/buckets/lease.ts";
 import { encodeLease, readLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 
@@ -81,13 +82,13 @@ describe("a resting gateway", () => {
     return holder;
   }
 
-  test("renews its lease rarely, but stores its progress as often as ever", async () => {
+  test("renews its lease half as often, but stores its progress as often as ever", async () => {
     const holder = await holdAtRest();
     const client = await cluster.client("c");
     const renewals = async () => (await cluster.until(client.head(webhookName("index")))).version;
     const before = await renewals();
     cluster.runtime.advance(300_000);
-    expect((await renewals()) - before).toBeWithin(8, 12);
+    expect((await renewals()) - before).toBeWithin(29, 32);
     holder.position = "log-2";
     cluster.runtime.advance(5_100);
     expect((await cluster.until(readLease(client, "index"))).places).toEqual(at("log-2"));
@@ -98,6 +99,15 @@ describe("a resting gateway", () => {
     cluster.runtime.advance(ms);
     const waiting = waitForLease();
     cluster.runtime.advance(300_000);
+    expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
+  });
+
+  test.each([0, 2_500, 4_900, 7_500])("keeps its lease if a gateway of 0.9.0 begins to wait %d ms later", async (ms) => {
+    const holder = await holdAtRest();
+    cluster.runtime.advance(ms);
+    using _neverObjects = spyOn(Lease.prototype, "amend").mockResolvedValue();
+    const waiting = waitForLease();
+    cluster.runtime.advance(60_000);
     expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
   });
 

@@ -2,8 +2,8 @@
  * The lease (buckets/lease.ts) that decides which gateway notifies a webhook. A gateway that takes over resumes at the last
  * stored position, so the webhook may get some notifications twice, but it misses none.
  *
- * A resting gateway that has no progress to store renews the lease rarely, and says so in the register. Another gateway that
- * waits for the lease objects there. The holder then renews it as usual, so a takeover is as quick as ever.
+ * A resting gateway that has no progress to store renews the lease half as often, and says so in the register. Another gateway
+ * that waits for the lease objects there. The holder then renews it as usual, so one failed renewal does not lose the lease.
  */
 
 import type { Client } from "../../../client/client.ts";
@@ -19,8 +19,11 @@ import { json, StoredValue } from "../../buckets/stored-value.ts";
 /** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
 const EXAMPLES_MAX = 3;
 
-/** How often a resting gateway renews the lease. `qdfs doctor` takes a holder to have ended after twice this time. */
-const RESTING_RENEW_MS = 30_000;
+/**
+ * A resting gateway skips a renewal only if the last one is younger than this, so it skips every other one. It must not skip
+ * more, because a gateway before release 0.10.0 waits without objecting, and takes over after LEASE_TIMEOUT_MS.
+ */
+const RESTING_SKIP_MS = 1.5 * LEASE_RENEW_MS;
 
 interface Stored {
   readonly gateway: string;
@@ -74,7 +77,7 @@ export class WebhookLease {
       const progress = places();
       const now = { text: JSON.stringify(progress), atMs: clock.monotonicMs() };
       const isResting = rest?.isResting === true && now.text === last.text;
-      if (isResting && now.atMs - last.atMs < RESTING_RENEW_MS && (await this.#isUnawaited())) return;
+      if (isResting && now.atMs - last.atMs < RESTING_SKIP_MS && (await this.#isUnawaited())) return;
       const paceOf = ({ pace }: Stored) => (pace === "awaited" ? pace : isResting ? "resting" : undefined);
       await this.#lease.update((before) => ({ ...before, places: progress, pace: paceOf(before) }));
       last = now;
