@@ -18,12 +18,23 @@ const SCARCE_MAX = 16_384;
 const URGENT_FACTOR = 2;
 /** The runtime does not report closed connections, so they are looked for whenever this many more have authenticated. */
 const PRUNE_EVERY = 16_384;
-/** A resting process checks at this interval until descriptors become scarce, unless it may have fewer than this many. */
-const RESTING = { everyMs: 1_000, limitMin: 16_384 };
+const CHECK_MS = 250;
+/**
+ * Nothing tells a resting process of new connections, so it goes on checking (P71). Only a private port is checked more rarely,
+ * while the process has at least `freeMin` descriptors free and uses fewer than `usedMax`.
+ */
+const RESTING = { everyMs: 1_000, freeMin: 16_384, usedMax: 512 };
+
+export interface GuardOptions {
+  /** Whether the port is only for the servers and commands of this machine, so that no network or proxy leads to it. */
+  readonly isPrivate?: boolean;
+  readonly limit?: number | undefined;
+}
 
 export class ConnectionGuard {
   readonly #runtime: Runtime;
   readonly #port: number;
+  readonly #isPrivate: boolean;
   /** The authenticated connections. Undefined if the guard cannot work on this system. */
   #proved: Set<string> | undefined;
   readonly #spared = new Set<string>();
@@ -33,12 +44,13 @@ export class ConnectionGuard {
   #warnedMs = Number.NEGATIVE_INFINITY;
   #cancel: Cancel = () => {};
 
-  constructor(runtime: Runtime, port: number, limit: number | undefined = descriptorLimit()) {
+  constructor(runtime: Runtime, port: number, { isPrivate = false, limit = descriptorLimit() }: GuardOptions = {}) {
     this.#runtime = runtime;
     this.#port = port;
+    this.#isPrivate = isPrivate;
     if (limit === undefined) return;
     this.#proved = new Set();
-    this.#arm(limit);
+    this.#arm(limit, lowestFreeDescriptor());
   }
 
   /** Marks the connection from this address and port as authenticated, so that the guard never closes it. */
@@ -57,14 +69,17 @@ export class ConnectionGuard {
     this.#cancel();
   }
 
-  #arm(limit: number): void {
+  #arm(limit: number, used: number): void {
     const { clock, timers, rest } = this.#runtime;
-    const isRare = rest?.isResting && limit >= RESTING.limitMin;
-    const delayMs = isRare ? untilSharedMs(clock.wallMs(), RESTING.everyMs) : untilNextTickMs(clock.monotonicMs());
+    const isRare = this.#isPrivate && limit - used >= RESTING.freeMin && used < RESTING.usedMax;
+    const delayMs = rest?.isResting
+      ? untilSharedMs(clock.wallMs(), isRare ? RESTING.everyMs : CHECK_MS)
+      : untilNextTickMs(clock.monotonicMs(), CHECK_MS);
     this.#cancel = timers.after(delayMs, () => {
       try {
-        this.#check(limit);
-        this.#arm(limit);
+        const usedNow = lowestFreeDescriptor();
+        this.#check(limit, usedNow);
+        this.#arm(limit, usedNow);
       } catch (error) {
         this.#proved = undefined;
         this.#runtime.log.warn("the number of connections cannot be limited on this system", { why: messageOf(error) });
@@ -72,9 +87,8 @@ export class ConnectionGuard {
     });
   }
 
-  #check(limit: number): void {
+  #check(limit: number, used: number): void {
     const scarce = Math.min(Math.floor(limit / 2), SCARCE_MAX);
-    const used = lowestFreeDescriptor();
     const [proved, older] = [this.#proved, this.#seen];
     if (proved === undefined || (used < scarce && proved.size < this.#pruneAt)) return;
     const accepted = acceptedAt(this.#port, limit);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
+import * as descriptors from "../../../src/adapters/transport/descriptors.ts";
 import { acceptedAt } from "../../../src/adapters/transport/descriptors.ts";
 import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
 
@@ -38,7 +39,7 @@ test.if(process.platform === "linux")("when descriptors are scarce, only unauthe
     );
   await answers();
   const runtime = new FakeRuntime();
-  const guard = new ConnectionGuard(runtime, server.port, 4);
+  const guard = new ConnectionGuard(runtime, server.port, { limit: 4 });
   for (const { localPort } of sockets.slice(0, 3))
     for (const address of ["127.0.0.1", "127.0.0.2"]) guard.proved(address, localPort);
   for (const { localPort } of sockets.slice(3, 6)) guard.spare("127.0.0.1", localPort);
@@ -50,19 +51,22 @@ test.if(process.platform === "linux")("when descriptors are scarce, only unauthe
 });
 
 test.each([
-  { limit: 65_536, checks: 10 },
-  { limit: 4_096, checks: 40 },
-])("a resting process that may open $limit files checks them $checks times in ten seconds", ({ limit, checks }) => {
+  { isPrivate: false, limit: 65_536, used: 30, checks: 40 },
+  { isPrivate: true, limit: 65_536, used: 30, checks: 10 },
+  { isPrivate: true, limit: 65_536, used: 600, checks: 40 },
+  { isPrivate: true, limit: 4_096, used: 30, checks: 40 },
+])("the checks of a resting process in ten seconds: %j", ({ used, checks, ...options }) => {
   const { fake, rest, runtime } = restingRuntime();
+  using _used = spyOn(descriptors, "lowestFreeDescriptor").mockReturnValue(used);
   const timers = spyOn(fake.timers, "after");
-  new ConnectionGuard(runtime, 0, limit);
+  new ConnectionGuard(runtime, 0, options);
   fake.advance(10_000);
   expect([timers.mock.calls.length - 1, rest.isResting]).toEqual([checks, true]);
 });
 
 test.if(process.platform === "linux")("scarce descriptors end a rest", () => {
   const { fake, rest, runtime } = restingRuntime();
-  new ConnectionGuard(runtime, 0, 4);
+  new ConnectionGuard(runtime, 0, { limit: 4 });
   fake.advance(250);
   expect(rest.isResting).toBe(false);
 });

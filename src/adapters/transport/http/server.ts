@@ -163,7 +163,7 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
   };
   const listener = listen(host, port, () => new HttpListener(runtime, port, gate !== undefined, begin));
   const loop = new EventLoopWatch(runtime);
-  const guard = new ConnectionGuard(runtime, listener.port);
+  const guard = new ConnectionGuard(runtime, listener.port, { isPrivate: isLoopback(host) });
   const stop = (): void => {
     loop.stop();
     guard.stop();
