@@ -376,8 +376,8 @@ export interface NodeStore {
   continueOpening?(): boolean;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
-  /** Whether `maintain` is in the middle of checking or rebuilding a damaged database. */
-  readonly isRepairing?: boolean;
+  /** Whether `maintain` is in the middle of checking or rebuilding a damaged database, or of adding checksums. */
+  readonly hasWorkLeft?: boolean;
   close(): void;
 }
 

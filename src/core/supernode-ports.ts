@@ -262,5 +262,7 @@ export interface CatalogueStore {
   clear(): void;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
+  /** Whether `maintain` is in the middle of a check of the whole catalogue. */
+  readonly hasWorkLeft?: boolean;
   close(): void;
 }

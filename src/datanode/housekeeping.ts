@@ -153,7 +153,7 @@ export class Housekeeping {
     this.fileSystem = files.fileSystem?.();
     const isShrinking = store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
     // This work advances by one step in each round, so a rest would slow it down.
-    if ((isShrinking && this.#wasShrinking) || store.isRepairing) this.#parts.runtime.rest?.use("the database needs work");
+    if ((isShrinking && this.#wasShrinking) || store.hasWorkLeft) this.#parts.runtime.rest?.use("the database needs work");
     this.#wasShrinking = isShrinking;
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.

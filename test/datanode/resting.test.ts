@@ -1,5 +1,6 @@
 /** A cluster that nobody uses rests (P71). */
 import { expect, spyOn, test } from "bun:test";
+import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
 import { REST_AFTER_MS, REST_PERIOD_MS } from "../../src/core/base/concurrency/rest.ts";
 import { ignoreFailure } from "../../src/core/base/errors.ts";
 import { bucketName, webhookName } from "../../src/core/base/register-name.ts";
@@ -84,6 +85,30 @@ test("a disk that another program fills during a rest is noticed", async () => {
   const { cluster } = await restingCluster();
   spyOn(cluster.member(2).files, "freeBytes").mockReturnValue(0);
   expect(cluster.runtime.advanceUntil(() => cluster.map.nodes[1].full === true, 2 * REST_PERIOD_MS + 100)).toBe(true);
+});
+
+test("a DataNode whose database has work left takes its steps as often as ever, and rests afterwards", async () => {
+  const { cluster, resting } = await restingCluster();
+  const store = Object.assign(cluster.member(2).store, { hasWorkLeft: true });
+  cluster.runtime.advance(REST_PERIOD_MS);
+  const steps = spyOn(store, "maintain");
+  cluster.runtime.advance(30_000);
+  expect(steps.mock.calls.length).toBeWithin(59, 62);
+  store.hasWorkLeft = false;
+  cluster.runtime.advance(REST_AFTER_MS + 2_000);
+  expect(resting()).toBe(4);
+});
+
+test("the check of the catalogue keeps its pace during a rest", async () => {
+  const { cluster, resting } = await restingCluster();
+  let stepsLeft = 30;
+  using _check = spyOn(MemoryCatalogueStore.prototype, "maintain").mockImplementation(function (this: { hasWorkLeft: boolean }) {
+    stepsLeft -= 1;
+    this.hasWorkLeft = stepsLeft > 0;
+  });
+  expect(cluster.runtime.advanceUntil(() => stepsLeft === 0, REST_PERIOD_MS + 30_000)).toBe(true);
+  cluster.runtime.advance(10 * REST_PERIOD_MS);
+  expect([-stepsLeft, resting()]).toEqual([10, 4]);
 });
 
 test("a command that ends a rest decides on new reports of the DataNodes", async () => {

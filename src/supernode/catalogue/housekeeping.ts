@@ -88,6 +88,8 @@ export class Housekeeping {
     this.#storeProgress();
     this.#parts.onMaintenance();
     this.#maintainer.advance();
+    // This work advances by one step in each round, so it keeps its pace during a rest (P71).
+    if (this.#parts.store.hasWorkLeft) this.#maintainer.schedule(SUPERNODE_MAINTENANCE_MS);
   }
 
   #storeProgress(): void {

@@ -139,6 +139,9 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     maintain: () => {
       if (!proc.over) store.maintain();
     },
+    get hasWorkLeft() {
+      return store.hasWorkLeft === true;
+    },
     close: () => {},
   };
 }

@@ -173,7 +173,10 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
     cursor: (diskId) => store.cursor(diskId),
     heard: (diskId) => store.heard(diskId),
     clear: () => store.clear(),
-    maintain: () => {},
+    maintain: () => store.maintain(),
+    get hasWorkLeft() {
+      return store.hasWorkLeft === true;
+    },
     close: () => {},
   };
 }

@@ -207,7 +207,10 @@ test("rows of an earlier release get checksums in the background, and its change
     await fill();
   }
   open();
-  for (let round = 0; round < 5; round += 1) store.maintain();
+  store.maintain();
+  expect(store.hasWorkLeft).toBe(true);
+  for (let round = 0; round < 4; round += 1) store.maintain();
+  expect(store.hasWorkLeft).toBe(false);
   store.close();
   sql("UPDATE accepted SET head = x'41' WHERE path = '/f1001'");
   sql("DELETE FROM accepted WHERE path = '/f1002'");

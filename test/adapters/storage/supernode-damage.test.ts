@@ -237,6 +237,17 @@ test("an event log opens unchanged or empty, whichever page is damaged", () => {
   }
 });
 
+test("the catalogue has work left from when its check is due until that has ended", () => {
+  let nowMs = 0;
+  closing(new ReplaceableCatalogue(catalogueWith(3), undefined, { monotonicMs: () => nowMs }), (store) => {
+    expect(store.hasWorkLeft).toBe(false);
+    nowMs = CHECK_PAUSE_MS;
+    expect(store.hasWorkLeft).toBe(true);
+    for (let step = 0; step < 5; step++) store.maintain();
+    expect(store.hasWorkLeft).toBe(false);
+  });
+});
+
 test("a request that outlasts the shutdown is told so, and finds neither a bug nor damage", () => {
   const store = new ReplaceableCatalogue(catalogueWith(3), undefined, { monotonicMs: () => 0 });
   store.close();

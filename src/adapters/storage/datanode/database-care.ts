@@ -23,6 +23,8 @@ export class DatabaseCare {
   /** False after a rebuild has failed, until the next check has ended. */
   #mayRebuild = true;
   #checking: Steps | undefined;
+  /** Whether the last call of `maintain` has added checksums, and has left rows without them. */
+  #isSumming = false;
   #recheck: { readonly dueMs: number; readonly pauseMs: number } | undefined;
 
   constructor(store: CheckedStore, nowMs: () => number = () => performance.now()) {
@@ -69,11 +71,14 @@ export class DatabaseCare {
       this.#checking ??= this.#check.all();
       repeat(WORK_MS, () => this.checkStep());
     }
+    const { sums } = this.#store.tables;
+    const before = sums.through;
     if (hasRoom) repeat(WORK_MS, () => this.#sumStep());
+    this.#isSumming = sums.through > before && sums.through < this.#store.sequence();
   }
 
-  get isRepairing(): boolean {
-    return this.#rebuild !== undefined || this.#checking !== undefined;
+  get hasWorkLeft(): boolean {
+    return this.#rebuild !== undefined || this.#checking !== undefined || this.#isSumming;
   }
 
   #pause(pauseMs: number): void {

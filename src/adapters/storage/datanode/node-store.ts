@@ -705,8 +705,8 @@ export class SqliteNodeStore implements NodeStore {
     this.#checkpointIfDue();
   }
 
-  get isRepairing(): boolean {
-    return this.#care.isRepairing;
+  get hasWorkLeft(): boolean {
+    return this.#care.hasWorkLeft;
   }
 
   close(): void {

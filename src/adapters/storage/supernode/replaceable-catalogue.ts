@@ -85,6 +85,10 @@ export class ReplaceableCatalogue implements CatalogueStore {
     });
   }
 
+  get hasWorkLeft(): boolean {
+    return this.damage === undefined && this.#clock.monotonicMs() >= this.#checkDueMs;
+  }
+
   apply(writes: CatalogueWrites): void {
     this.#use((store) => store.apply(writes));
   }
