@@ -108,15 +108,12 @@ export function openDataDir(
     makeDirectory(path);
     if (keyFiles !== undefined) requireOutside(path, keyFiles.current);
     if (identityFor(path, role) === undefined) requireUsableVolume(path);
-    const unlock = lock(path);
+    const unlock = lockDirectory(path);
     try {
       // Read it again under the lock: another process may have just created it.
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
-      const checks = identity.clusterId !== "" && !mayBeDamaged;
-      const hasMap = role === "supernode" && checks;
-      const mapDamage = hasMap ? withReserve(path, () => repairMap(path, key)) : undefined;
-      const setAsideLog = checks ? withReserve(path, () => checkDatabase(path, identity, key)) : undefined;
+      const { mapDamage, setAsideLog } = mayBeDamaged ? {} : checkDirectory(path, identity, key);
       if (identity !== stored) writeIdentity(path, identity);
       return Object.assign(new OpenDataDir(path, identity, key, unlock.release, setAsideLog), { mapDamage });
     } catch (error) {
@@ -127,6 +124,20 @@ export function openDataDir(
     const failure = fileFailure(error, path);
     throw systemCode(error) === "EACCES" ? withDetails(failure, { hint: adviseWriteAccess(path) }) : failure;
   }
+}
+
+/**
+ * Checks the essential database of a locked directory as a start does, and repairs what a start repairs.
+ * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
+ */
+export function checkDirectory(
+  path: string,
+  identity: Identity,
+  key: SealingKey | undefined,
+): { readonly mapDamage?: string | undefined; readonly setAsideLog?: string | undefined } {
+  if (identity.clusterId === "") return {};
+  const mapDamage = identity.role === "supernode" ? withReserve(path, () => repairMap(path, key)) : undefined;
+  return { mapDamage, setAsideLog: withReserve(path, () => checkDatabase(path, identity, key)) };
 }
 
 /**
@@ -300,7 +311,7 @@ export function isInUse(path: string): boolean {
   const file = join(path, LOCK);
   if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return false;
   try {
-    lock(path).release();
+    lockDirectory(path).release();
     return false;
   } catch (error) {
     if (codeOf(error) !== "DATA_DIR_LOCKED") throw error;
@@ -329,7 +340,7 @@ export function isLocked(path: string): boolean {
  */
 export function withClaim<Result>(path: string, work: () => Result): Result {
   if (volumeOf(path).kind === "local") return work();
-  const { undo } = lock(path);
+  const { undo } = lockDirectory(path);
   try {
     return work();
   } finally {
@@ -337,8 +348,8 @@ export function withClaim<Result>(path: string, work: () => Result): Result {
   }
 }
 
-/** Takes the lock and, where that may not reach other machines, the claim. */
-function lock(path: string): { release: () => void; undo: () => void } {
+/** Takes the lock and, where that may not reach other machines, the claim. @throws QdfsError DATA_DIR_LOCKED */
+export function lockDirectory(path: string): { release: () => void; undo: () => void } {
   const file = join(path, LOCK);
   const there = lstatSync(file, { throwIfNoEntry: false });
   const created = there === undefined;

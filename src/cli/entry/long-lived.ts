@@ -12,7 +12,7 @@ import { ALLOCATOR_ENV, addonEnv, engineEnv, programArguments, threadPoolEnv } f
 
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 const GATEWAYS: readonly string[] = ["up", "server", "s3"];
-const WITH_ADDONS: readonly string[] = ["up", "server", "import", "restore-backup", "compact", "salvage"];
+const WITH_ADDONS: readonly string[] = ["up", "server", "import", "restore-backup", "compact", "encrypt", "salvage"];
 /** A path such as the shell passes for `<(command)`. */
 const DESCRIPTOR_PATH = /\/(dev|proc\/\w+)\/fd\//;
 

@@ -338,6 +338,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/maintenance/compact.ts")).CompactCommand,
   },
   {
+    name: "encrypt",
+    category: "Routine maintenance",
+    summary: "encrypt the directories of a stopped server in place",
+    load: async () => (await import("../commands/maintenance/encrypt.ts")).EncryptCommand,
+  },
+  {
     name: "storage",
     category: "Routine maintenance",
     summary: "show or choose copies or erasure coding for large files",

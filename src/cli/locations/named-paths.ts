@@ -39,6 +39,7 @@ const ROLES: Readonly<Record<string, Roles>> = {
   cluster: other,
   completion: other,
   diff: other,
+  encrypt: other,
   health: other,
   login: other,
   mirror: other,

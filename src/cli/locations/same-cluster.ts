@@ -14,7 +14,7 @@ export function sameClusterFlags({ cluster, supernode }: ClusterChoice): readonl
 
 /** Matches the start of each command that takes these flags, and quoted text, which has to stay as it is. */
 const CLIENT_COMMAND =
-  /'[^']*'|(?<=^|&& )qdfs (?!(supernode|datanode|server|up|compact|salvage|renumber|login|help|--version)( |$))/g;
+  /'[^']*'|(?<=^|&& )qdfs (?!(supernode|datanode|server|up|compact|encrypt|salvage|renumber|login|help|--version)( |$))/g;
 
 /** Adds the flags to a suggested line of commands, which would otherwise change the default cluster. */
 export function aimAtSameCluster(line: string, choice: ClusterChoice): string {

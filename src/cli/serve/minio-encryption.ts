@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { KEY_IN_VARIABLE, KMS_VARIABLE, kmsKeyNameIn, requireKmsKey } from "../../core/base/minio-kms-key.ts";
+import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../host/supervisor/up-directory.ts";
@@ -56,8 +57,9 @@ function encryptionOf(
     return { flags: { encrypt: true, keyFile: kms.keyFile, oldKeyFile }, warning };
   }
   const why = `the data is NOT encrypted, because this cluster was created without ${kms.variable}`;
-  if (kms.isRequired) throw new QdfsError("BAD_USAGE", `${AUTO_VARIABLE} cannot be honoured: ${why}. Unset it to start without`);
-  return { flags, warning: `${why}. Requests for AES256 are refused. Unset the variable (see docs/operations/encryption.md)` };
+  if (kms.isRequired)
+    throw new QdfsError("BAD_USAGE", `${AUTO_VARIABLE} cannot be honoured: ${why}. Unset it to start without. ${HOW_TO_ENCRYPT}`);
+  return { flags, warning: `${why}. Requests for AES256 are refused. ${HOW_TO_ENCRYPT}` };
 }
 
 /**
@@ -97,6 +99,7 @@ export function warnAboutEncryption(output: Output, { flags, warning }: Encrypti
 /** The server directories that have an identity, beginning with the SuperNodes. @throws QdfsError LOCAL_FILE */
 async function serversIn(root: string): Promise<readonly { readonly path: string; readonly isEncrypted: boolean }[]> {
   const { readIdentity } = await import("../../adapters/storage/files/identity.ts");
+  (await import("../../host/supervisor/server-directories.ts")).refusePartlyEncrypted(root);
   try {
     const names = existsSync(root) ? readdirSync(root).filter(isServerDirectory).sort().reverse() : [];
     return names.flatMap((name) => {

@@ -8,7 +8,7 @@ import type { Directory } from "./machines/directories.ts";
 import { clusterRootOf } from "./up-directory.ts";
 
 /** An empty file. No bucket can have this name. */
-const SERVED_HTTPS = "served_https";
+export const SERVED_HTTPS = "served_https";
 
 export function hasServedHttps(dataDir: string): boolean {
   return existsSync(join(clusterRootOf(dataDir), SERVED_HTTPS));

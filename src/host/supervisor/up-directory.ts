@@ -17,9 +17,9 @@ export const DATA_DEFAULT = "qdfs-data";
 export const SUPER = "super";
 export const NODES_MAX = 32;
 /** Holds the number of DataNodes of the last start. No bucket can have this name. */
-const NODE_COUNT = "node_count";
+export const NODE_COUNT = "node_count";
 /** Holds the port that `qdfs server` chose because the default one was in use. No bucket can have this name. */
-const CHOSEN_PORT = "chosen_port";
+export const CHOSEN_PORT = "chosen_port";
 
 /** A directory with this file belongs to a machine of a cluster with several directories (machines/machine-record.ts). */
 export const MACHINE_FILE = "machine.json";

@@ -137,7 +137,7 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
   const cases: Record<string, { reason: string; prepare: (path: string) => void; role?: ServerRole }> = {
     "a newer format": {
       reason: "of a newer qdfs",
-      prepare: (path) => edit(path, (identity) => ({ ...identity, format: 3 })),
+      prepare: (path) => edit(path, (identity) => ({ ...identity, format: 4 })),
     },
     "another role": { reason: "it belongs to a datanode", prepare: () => {}, role: "supernode" },
     "an identity that is not JSON": { reason: "is damaged", prepare: (path) => writeFileSync(join(path, "identity.json"), "{") },

@@ -104,10 +104,10 @@ describe("an encrypted data directory", () => {
 
   test("cannot be made from another one, and the refusal says what to do", async () => {
     const keys = { current: newKey(1) };
-    expect(refusal(await member(), keys)).toMatch(/^DATA_DIR_UNUSABLE: .*it is not encrypted.*back it up/);
+    expect(refusal(await member(), keys)).toMatch(/^DATA_DIR_UNUSABLE: .*it is not encrypted.*qdfs encrypt DIR/);
     const path = join(temporary(), "super");
     open(path, undefined, "supernode").close();
-    expect(refusal(path, keys, "supernode")).toMatch(/^DATA_DIR_UNUSABLE: .*it is not encrypted.*back it up/);
+    expect(refusal(path, keys, "supernode")).toMatch(/^DATA_DIR_UNUSABLE: .*it is not encrypted.*qdfs encrypt DIR/);
   });
 
   test("opens with its key in base64 or hex, and no error offers to overwrite the key", () => {

@@ -98,6 +98,7 @@ const OTHERS = {
   share: "it needs a gateway",
   admit: "it needs a DataNode that waits for admission",
   compact: "it needs a stopped server",
+  encrypt: "it needs a stopped server",
   salvage: "it needs a stopped server",
   renumber: "it needs a list of machines",
   retire: "it needs a list of machines",

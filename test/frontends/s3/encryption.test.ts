@@ -33,7 +33,7 @@ test("a cluster that is not encrypted refuses, says how to get there, and stores
   ]) {
     expect(answer.status).toBe(400);
     expect(answer.xml.textOf("Message")).toMatch(
-      /dn-1 is not\. To encrypt an existing store, back it up, .* --encrypt --key-file FILE/,
+      /dn-1 is not\. To encrypt an existing store, stop its server, and run `qdfs encrypt DIR…`/,
     );
   }
   expect((await s3.send("HEAD", "/photos/b")).status).toBe(404);

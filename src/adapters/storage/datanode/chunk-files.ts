@@ -65,10 +65,14 @@ const PREFIXES = Array.from({ length: 256 }, (_, prefix) => prefix.toString(16).
 /** A staged file that is this much older than a new one was left behind by a gateway that has died. */
 const STAGED_AGE_MS_MAX = 10 * 60_000;
 
+/** Whether this is a chunk's id or a shard's name. */
+export function isChunkName(name: string): boolean {
+  return CHUNK_ID.test(name) || isShardName(name);
+}
+
 /** @throws QdfsError BAD_REQUEST if this is neither a chunk id nor a shard's name. Such a name must not become a file name. */
 export function checkChunkId(chunk: string): ChunkId {
-  if (!CHUNK_ID.test(chunk) && !isShardName(chunk))
-    throw new QdfsError("BAD_REQUEST", `${JSON.stringify(chunk.slice(0, 80))} is not a chunk id`);
+  if (!isChunkName(chunk)) throw new QdfsError("BAD_REQUEST", `${JSON.stringify(chunk.slice(0, 80))} is not a chunk id`);
   return chunk;
 }
 
@@ -166,7 +170,7 @@ export class DiskChunkFiles implements ChunkFiles {
       try {
         const sizeBytes = staged
           ? checkStaged(file, staged, checksum, sizeBytesMax)
-          : await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(nameOf(chunk)));
+          : await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(sealedNameOf(chunk)));
         await this.#publish(file, incoming, path, indexed);
         requireClaim(this.#dataDir);
         return sizeBytes;
@@ -213,7 +217,7 @@ export class DiskChunkFiles implements ChunkFiles {
   #readAt(path: string, chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
     const key = this.#key;
     if (key === undefined) return reading(path, () => (allocate ? readDirectly(path, allocate) : readFile(path)));
-    return reading(path, () => readSealed(path, key, nameOf(chunk), (bytes) => copyOf(bytes, allocate)));
+    return reading(path, () => readSealed(path, key, sealedNameOf(chunk), (bytes) => copyOf(bytes, allocate)));
   }
 
   async readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground = false): Promise<void> {
@@ -221,7 +225,7 @@ export class DiskChunkFiles implements ChunkFiles {
     if (isQuick && this.#cached.read(this.#pathOf(chunk), start, target)) return;
     const isRead = await reading(this.#pathOf(chunk), async (path) => {
       if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground);
-      await this.#sealedRanges.read(path, nameOf(chunk), start, target);
+      await this.#sealedRanges.read(path, sealedNameOf(chunk), start, target);
       return true;
     });
     if (isRead === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} has no file`);
@@ -249,7 +253,7 @@ export class DiskChunkFiles implements ChunkFiles {
     }
     const open: SealedBlob["open"] = async (range) => {
       if (range !== undefined) return await this.#blobOfRange(chunk, range.start, range.end);
-      const blob = await reading(path, () => readSealed(path, key, nameOf(chunk), (bytes) => new Blob([bytes])));
+      const blob = await reading(path, () => readSealed(path, key, sealedNameOf(chunk), (bytes) => new Blob([bytes])));
       if (blob === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
       return blob;
     };
@@ -316,7 +320,7 @@ export class DiskChunkFiles implements ChunkFiles {
     for (const prefix of PREFIXES) {
       const directory = join(this.#chunks, prefix);
       const names = await readdir(directory).catch((error) => Promise.reject(fileFailure(error, directory)));
-      yield names.filter((name) => name.startsWith(prefix) && (CHUNK_ID.test(name) || isShardName(name)));
+      yield names.filter((name) => name.startsWith(prefix) && isChunkName(name));
     }
   }
 
@@ -412,7 +416,7 @@ async function reading<T>(path: string, read: (path: string) => Promise<T>): Pro
 }
 
 /** The name that a chunk's encryption is bound to, so that one chunk cannot be substituted for another. */
-function nameOf(chunk: ChunkId): string {
+export function sealedNameOf(chunk: ChunkId): string {
   return `chunk ${chunk}`;
 }
 

@@ -33,7 +33,7 @@ import type { SealingKey } from "./sealing-key.ts";
 
 const LINE_BREAK = 10;
 /** The maximum text in one encrypted line. Readers need whole lines, and read 1 MiB at a time. */
-const PART_BYTES_MAX = 2 ** 18;
+export const AUDIT_PART_BYTES_MAX = 2 ** 18;
 
 const FILE_BYTES_MAX = 64 * 2 ** 20;
 /** The log consists of at least this many files, so only a small part of it is deleted at a time. */
@@ -41,7 +41,7 @@ const FILES_MIN = 16;
 /** The maximum size of one page of the audit log in a reply. */
 const PAGE_BYTES = 2 ** 20;
 const NAME_DIGITS = 12;
-const NAME = /^(\d{12})\.ndjson$/;
+export const AUDIT_FILE_NAME = /^(\d{12})\.ndjson$/;
 /** The name that the encryption of the audit log is bound to. */
 const SEALED_AS = "audit";
 
@@ -107,7 +107,7 @@ export class DiskAuditFiles implements AuditFiles {
     this.#sizeBytesMax = sizeBytesMax;
     if (mkdirSync(directory, { recursive: true, mode: 0o700 }) !== undefined) syncDirectoryNow(dirname(directory));
     this.#files = readdirSync(directory)
-      .flatMap((name) => NAME.exec(name)?.[1] ?? [])
+      .flatMap((name) => AUDIT_FILE_NAME.exec(name)?.[1] ?? [])
       .sort()
       .map((batch) => ({ firstBatch: Number(batch), sizeBytes: statSync(this.#pathOf(Number(batch))).size }));
     this.end = this.#readEnd();
@@ -127,11 +127,11 @@ export class DiskAuditFiles implements AuditFiles {
 
   /** The text in a part of a file. `sizeBytes`: how many bytes of the part it covers. */
   #opened(bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
-    return this.#key === undefined ? { text: bytes, sizeBytes: bytes.length } : openedLines(this.#key, SEALED_AS, bytes);
+    return this.#key === undefined ? { text: bytes, sizeBytes: bytes.length } : openedLines(this.#key, bytes);
   }
 
   append(text: Uint8Array): void {
-    const bytes = this.#key === undefined ? text : sealedLines(this.#key, SEALED_AS, text);
+    const bytes = this.#key === undefined ? text : sealedLines(this.#key, text);
     let written = 0;
     try {
       requireClaim(dirname(this.#directory));
@@ -265,17 +265,17 @@ function flushed(descriptor: number): Promise<void> {
  * Text in an encrypted file that grows. Every part that is appended becomes a line of its own, sealed and in base64. It also
  * begins with a line break, because a power loss may have torn the line before.
  */
-function sealedLines(key: SealingKey, name: string, text: Uint8Array): Buffer {
+export function sealedLines(key: SealingKey, text: Uint8Array): Buffer {
   let lines = "";
-  for (let start = 0; start < text.length; start += PART_BYTES_MAX)
-    lines += `\n${key.seal(name, text.subarray(start, start + PART_BYTES_MAX)).toString("base64")}\n`;
+  for (let start = 0; start < text.length; start += AUDIT_PART_BYTES_MAX)
+    lines += `\n${key.seal(SEALED_AS, text.subarray(start, start + AUDIT_PART_BYTES_MAX)).toString("base64")}\n`;
   return Buffer.from(lines);
 }
 
 /** Decrypts the complete lines in `bytes`, and returns their text and stored size. Torn or altered lines are skipped. */
-function openedLines(key: SealingKey, name: string, bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
+export function openedLines(key: SealingKey, bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
   const sizeBytes = bytes.lastIndexOf(LINE_BREAK) + 1;
   const lines = bytes.toString("latin1", 0, sizeBytes).split("\n");
-  const parts = lines.flatMap((line) => key.open(name, Buffer.from(line, "base64")) ?? []);
+  const parts = lines.flatMap((line) => key.open(SEALED_AS, Buffer.from(line, "base64")) ?? []);
   return { text: Buffer.concat(parts), sizeBytes };
 }

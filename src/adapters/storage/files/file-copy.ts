@@ -2,6 +2,7 @@
 import { chmodSync, chownSync, closeSync, fsyncSync, openSync, readSync, rmSync, statSync, writeSync } from "node:fs";
 import { MIB } from "../../../core/limits.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import { systemCode } from "./file-failure.ts";
 
 const POSIX_FADV_DONTNEED = 4;
 
@@ -49,4 +50,13 @@ export function shareOwner(model: string, path: string): void {
   const [wanted, found] = [statSync(model), statSync(path)];
   if (found.mode !== wanted.mode) chmodSync(path, wanted.mode & 0o777);
   if (found.uid !== wanted.uid) chownSync(path, wanted.uid, wanted.gid);
+}
+
+/** Changes the owner or the mode of a file, unless the volume does not allow that. */
+export function unlessRefused(change: () => void): void {
+  try {
+    change();
+  } catch (error) {
+    if (!["EPERM", "EACCES", "EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"].includes(systemCode(error))) throw error;
+  }
 }

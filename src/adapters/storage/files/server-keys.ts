@@ -28,6 +28,13 @@ const FILE = "keys.json";
 const FORMER_FILE = "old-keys.json";
 const ADMIN_FILE = "admin-token";
 const RECOVERY_FILE = "unshown-recovery-key";
+/** The name under which each of these files is sealed. */
+export const SECRET_FILES: ReadonlyMap<string, string> = new Map([
+  [FILE, FILE],
+  [FORMER_FILE, FILE],
+  [ADMIN_FILE, ADMIN_FILE],
+  [RECOVERY_FILE, RECOVERY_FILE],
+]);
 
 /** @throws QdfsError DATA_DIR_UNUSABLE: damaged, or of a newer format */
 export function readServerKeys(dir: SecretsDir): ServerKeys | undefined {

@@ -1,7 +1,8 @@
 /** Small files that are replaced as a whole. */
-import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectoryNow } from "./directory-sync.ts";
+import { unlessRefused } from "./file-copy.ts";
 import { requireClaim } from "./held-claims.ts";
 
 /** Durable and atomic: after a crash, the file has the old content or the new one. The new one is first written to `NAME.new`. */
@@ -9,11 +10,24 @@ export function replaceSmallFile(directory: string, name: string, content: strin
   requireClaim(directory);
   const temporary = join(directory, `${name}.new`);
   try {
-    writeFileSync(temporary, content, { mode, flush: true });
+    const file = openSync(temporary, "w", mode);
+    try {
+      writeFileSync(file, content);
+      keepOwner(join(directory, name), file);
+      fsyncSync(file);
+    } finally {
+      closeSync(file);
+    }
     renameSync(temporary, join(directory, name));
   } catch (error) {
     rmSync(temporary, { force: true });
     throw error;
   }
   syncDirectoryNow(directory);
+}
+
+/** A command that runs as root must not take a file away from the server's user. */
+function keepOwner(path: string, replacement: number): void {
+  const old = process.geteuid?.() === 0 ? statSync(path, { throwIfNoEntry: false }) : undefined;
+  if (old !== undefined && old.uid !== 0) unlessRefused(() => fchownSync(replacement, old.uid, old.gid));
 }

@@ -9,6 +9,7 @@ import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { setNativeVariable } from "../../runtime/libc.ts";
 import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { CIPHER_RESERVED_BYTES } from "../pages/page-cipher.ts";
 
 export type Connection = BetterSqlite3.Database;
 export type DriverStatement = BetterSqlite3.Statement;
@@ -45,6 +46,7 @@ function encryptingDriver(): Driver<EncryptedConnection> {
 const UsualDriver = usualDriver();
 /** The prefix that tells the SQLite driver that a raw key follows, not a password. */
 const RAW = Buffer.from("raw:");
+const CIPHER = "aegis";
 
 /**
  * `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log.
@@ -82,7 +84,33 @@ function connect(source: string | Buffer, options: Options, key: SealingKey | un
   if (key === undefined) return new UsualDriver(source, options);
   const EncryptingDriver = encryptingDriver();
   const connection = new EncryptingDriver(source, options);
-  connection.pragma("cipher = 'aegis'");
-  connection.key(Buffer.concat([RAW, key.derived("database")]));
+  connection.pragma(`cipher = '${CIPHER}'`);
+  connection.key(rawKeyOf(key));
   return connection;
+}
+
+function rawKeyOf(key: SealingKey): Buffer {
+  return Buffer.concat([RAW, key.derived("database")]);
+}
+
+/**
+ * Writes an encrypted copy of an unencrypted database into the empty file `target`. The database must be closed, and have no log.
+ * The driver's `rekey` would need room for two more copies, of which one is unencrypted and in the temporary directory.
+ * @throws what the driver throws
+ */
+export function copyEncrypted(path: string, target: string, key: SealingKey): void {
+  enableUris();
+  const EncryptingDriver = encryptingDriver();
+  const connection = new EncryptingDriver(nameOf(path, { parameters: "immutable=1" }), { readonly: true, fileMustExist: true });
+  try {
+    connection.pragma(`cipher = '${CIPHER}'`);
+    const parameters = `cipher=${CIPHER}&hexkey=${rawKeyOf(key).toString("hex")}&reserve=${CIPHER_RESERVED_BYTES}`;
+    connection.prepare("VACUUM INTO ?").run(nameOf(target, { parameters }));
+  } catch (error) {
+    // SQLite quotes the name of a file that it cannot open.
+    if (error instanceof Error) error.message = error.message.replace(/hexkey=\w+/g, "hexkey=…");
+    throw error;
+  } finally {
+    connection.close();
+  }
 }

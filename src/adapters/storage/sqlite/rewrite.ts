@@ -1,6 +1,6 @@
 /**
- * Rewrites a database that no server uses, without its free pages. The copy is checked and flushed before one rename puts it in
- * the place of the original, so a crash at any moment leaves a complete database.
+ * Rewrites a database that no server uses, without its free pages or with a key. The copy is checked and flushed before one
+ * rename puts it in the place of the original, so a crash at any moment leaves a complete database.
  */
 import {
   closeSync,
@@ -20,10 +20,14 @@ import { formatSize } from "../../../core/base/units.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { unlessRefused } from "../files/file-copy.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { copyEncrypted } from "./driver.ts";
 import { noteMissingLog } from "./missing-log.ts";
-import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
+import { Database, type DatabaseOptions, inspectDatabase, storageFailure } from "./sqlite.ts";
+import { forgetWipe } from "./wipe.ts";
 
 export interface RewriteSizes {
   readonly beforeBytes: number;
@@ -35,7 +39,6 @@ const copyOf = (path: string): string => `${path}-compact`;
 
 /** @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE. The database then has the same content as before. */
 export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: boolean): RewriteSizes {
-  const copy = copyOf(path);
   try {
     removeUnfinishedRewrite(path);
     noteMissingLog(path, options.key);
@@ -44,10 +47,36 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
     const beforeBytes = statSync(path).size;
     requireRoom(path, usedBytes);
     if (dryRun) return { beforeBytes, afterBytes: usedBytes };
+    replaceWithCopy(path, options, (copy) => withDatabase(path, options, (database) => database.vacuumInto(copy)));
+    return { beforeBytes, afterBytes: statSync(path).size };
+  } catch (error) {
+    throw fileFailure(error, path);
+  }
+}
+
+/**
+ * Encrypts an unencrypted database that has no log, with the key in `options`.
+ * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE; the errors of node:fs. The database is then unchanged.
+ */
+export function encryptDatabase(path: string, options: DatabaseOptions & { readonly key: SealingKey }): void {
+  removeUnfinishedRewrite(path);
+  replaceWithCopy(path, options, (copy) => {
+    try {
+      copyEncrypted(path, copy, options.key);
+    } catch (error) {
+      throw storageFailure(error, path);
+    }
+  });
+}
+
+/** `fill` writes a database into an empty file, which `options` must then open. */
+function replaceWithCopy(path: string, options: DatabaseOptions, fill: (copy: string) => void): void {
+  const copy = copyOf(path);
+  try {
     const file = openSync(copy, "wx", 0o600);
     try {
       copyPermissions(path, file);
-      withDatabase(path, options, (database) => database.vacuumInto(copy));
+      fill(copy);
       inspectDatabase(copy, true, options.key);
       withDatabase(copy, options, () => undefined); // this turns its write-ahead log on
       fsyncSync(file);
@@ -58,10 +87,10 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
     requireClaim(dirname(path), 0);
     renameSync(copy, path);
     syncDirectoryNow(dirname(path));
-    return { beforeBytes, afterBytes: statSync(path).size };
+    forgetWipe(path); // the copy has no deleted rows
   } catch (error) {
     removeUnfinishedRewrite(path);
-    throw fileFailure(error, path);
+    throw error;
   }
 }
 
@@ -81,14 +110,6 @@ export function copyPermissions(path: string, copy: number): void {
   });
 }
 
-function unlessRefused(change: () => void): void {
-  try {
-    change();
-  } catch (error) {
-    if (!["EPERM", "EACCES", "EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"].includes(systemCode(error))) throw error;
-  }
-}
-
 /** Frees the space that an interrupted rewrite has taken. The caller holds the lock of the data directory. */
 export function removeUnfinishedRewrite(path: string): void {
   const files = ["-journal", "-wal", "-shm", ""].map((suffix) => copyOf(path) + suffix);
@@ -100,7 +121,7 @@ export function removeUnfinishedRewrite(path: string): void {
 }
 
 /** Opens the database for `work`, and leaves it closed and without a log. */
-function withDatabase<Result>(path: string, options: DatabaseOptions, work: (database: Database) => Result): Result {
+export function withDatabase<Result>(path: string, options: DatabaseOptions, work: (database: Database) => Result): Result {
   const database = Database.open(path, options);
   let result: Result;
   try {

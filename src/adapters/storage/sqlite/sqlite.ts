@@ -108,7 +108,7 @@ const FULL_CODES = new Set(["SQLITE_FULL", "SQLITE_IOERR_SHMSIZE"]);
 const MAYBE_FULL_CODES = new Set(["SQLITE_IOERR_WRITE", "SQLITE_CANTOPEN"]);
 
 /** Translates a failure of the driver. Other errors are returned unchanged. */
-function storageFailure(error: unknown, path: string): unknown {
+export function storageFailure(error: unknown, path: string): unknown {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const as = (ours: ErrorCode, text: string) =>
     new QdfsError(ours, `${text}: ${path} (${messageOf(error)})`, { path, sqlite: code });

@@ -17,7 +17,7 @@ import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { TableSums } from "../sqlite/table-sums.ts";
 import { isCount, storedCount } from "../stored-values.ts";
 
-const MIGRATIONS = [
+export const EVENT_MIGRATIONS = [
   `CREATE TABLE events (
     serial INTEGER PRIMARY KEY,
     at_ms INTEGER NOT NULL,
@@ -48,7 +48,7 @@ interface EventFile {
 }
 
 function openFile(path: string, key: SealingKey | undefined): EventFile {
-  const database = Database.open(path, { synchronous: "NORMAL", pageBytes: SMALL_PAGE_BYTES, migrations: MIGRATIONS, key });
+  const database = Database.open(path, { synchronous: "NORMAL", pageBytes: SMALL_PAGE_BYTES, migrations: EVENT_MIGRATIONS, key });
   try {
     checkIntegrity(database);
     new TableSums(database).verify("events");

@@ -1,6 +1,6 @@
 /**
  * A permanently encrypted cluster: all its DataNodes encrypt their directories, and no unencrypted DataNode may join. A cluster
- * is marked so when a client first relies on encryption. A directory is encrypted from its creation or never, so a member cannot
+ * is marked so when a client first relies on encryption. An encrypted directory stays so, and a member can therefore not
  * become unencrypted. The functions here are pure.
  */
 
@@ -12,9 +12,8 @@ import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { requireMembersKnow, serversWithout, withFeature } from "./store-level.ts";
 
-/** This works however the store is run. Only separate servers can be replaced one by one, which the page describes. */
 export const HOW_TO_ENCRYPT =
-  "To encrypt an existing store, back it up, and restore it into a new one that has --encrypt --key-file FILE (docs/operations/encryption.md)";
+  "To encrypt an existing store, stop its server, and run `qdfs encrypt DIR…` with --key-file FILE or MINIO_KMS_SECRET_KEY (docs/operations/encryption.md)";
 
 /** The DataNodes whose directories are unencrypted, including those that are down or draining, but not those declared dead. */
 function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
@@ -56,6 +55,6 @@ export function refuseUnencrypted(map: ClusterMap, { encrypted }: Pick<Node, "en
   if (!map.encrypted || encrypted) return;
   throw new QdfsError(
     "NOT_ALLOWED",
-    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory, and keep the old one until its data is on other DataNodes (docs/operations/encryption.md)`,
+    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE. If its directory has data, first run \`qdfs encrypt DIR --key-file FILE\` (docs/operations/encryption.md)`,
   );
 }

@@ -16,6 +16,7 @@ import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { missingMount, noteMount } from "../../local/expected-mounts.ts";
 import { systemCodeOf } from "../../local/local-failure.ts";
 import { hasMoveRecord } from "../../minio/migration-record.ts";
+import { refusePartlyEncrypted } from "../server-directories.ts";
 import { asDataDirFailure, clusterRootOf, isServerDirectory, refuseNewStoreOnForeignData, SUPER } from "../up-directory.ts";
 import { LOCAL_MACHINE } from "./machine-list.ts";
 import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./machine-record.ts";
@@ -148,6 +149,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
     const servers = namesIn(root).filter(isServerDirectory);
     const missing = servers.length === 0 ? missingMount(path) : undefined;
     if (missing !== undefined) return unusableDirectory(path, new QdfsError("DATA_DIR_UNUSABLE", missing), "unmounted");
+    refusePartlyEncrypted(root);
     refuseNewStoreOnForeignData(path);
     const isMoved = root !== path && (servers.includes("dn1") || hasMoveRecord(root));
     if (!isMoved && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);

@@ -9,6 +9,7 @@ import { HOW_TO_UNLOCK, type KeyFiles, openWith, readKeyFile } from "../../../ad
 import { replaceSmallFile } from "../../../adapters/storage/files/small-file.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
+import { HOW_TO_ENCRYPT } from "../../../core/cluster/levels/encryption.ts";
 import { readSmallFile } from "../../local/small-file.ts";
 import { MACHINE_FILE } from "../up-directory.ts";
 
@@ -73,12 +74,18 @@ export function readMachineRecord(root: string, keyFiles: KeyFiles | "recorded" 
     if (opened === undefined) throw new QdfsError("WRONG_KEY", `${files.current} is not the key of ${path}`, { path });
     stored = parseJson(opened.toString());
   } else if (typeof keyFiles === "object" && v.is(StoredRecord, stored)) {
-    throw new QdfsError("WRONG_KEY", `data directory ${root} is not encrypted. Start it without --encrypt`, { path });
+    throw new QdfsError("WRONG_KEY", `data directory ${root} is not encrypted. ${HOW_TO_ENCRYPT}`, { path });
   }
   if (!v.is(StoredRecord, stored))
     throw new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged, or was written by a newer qdfs`, { path });
   const { format: _, ...record } = stored;
   return record;
+}
+
+/** @throws QdfsError LOCAL_FILE */
+export function hasSealedRecord(root: string): boolean {
+  const path = join(root, MACHINE_FILE);
+  return existsSync(path) && v.is(SealedRecord, parseJson(readSmallFile(path)));
 }
 
 /** Durable and atomic. It creates the directory if that is missing. */

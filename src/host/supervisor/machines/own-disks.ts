@@ -1,6 +1,7 @@
 /** Decides at the start of a machine which disks are its own, and whether it can begin without the others. Pure. */
 
 import { machineKeyOf } from "../../../core/access/cluster-secret.ts";
+import { detailsOf } from "../../../core/base/error-details.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { DiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { type Directory, hasData, unlessForeign } from "./directories.ts";
@@ -16,10 +17,11 @@ export interface DiskOwner {
 
 /**
  * Marks foreign directories as unusable. A bad disk must not keep the others from serving, but a mistake in the command stops the
- * start.
+ * start, and so does an unfinished `qdfs encrypt`.
  * @throws QdfsError BAD_USAGE; WRONG_KEY, LOCAL_FILE or DATA_DIR_UNUSABLE, unless other directories belong to a member
  */
 export function sortDirectories(directories: readonly Directory[], owner: DiskOwner): readonly Directory[] {
+  for (const { failure } of directories) if (detailsOf(failure, "DATA_DIR_UNUSABLE").isPartlyEncrypted) throw failure;
   if (directories.every(({ record }) => record === undefined))
     for (const { failure, fault } of directories) if (failure !== undefined && fault === undefined) throw failure;
   for (const [one, other] of Map.groupBy(directories, ({ realPath }) => realPath).values())
