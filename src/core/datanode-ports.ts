@@ -374,6 +374,11 @@ export interface NodeStore {
    * they end, the sizes of chunks and shards may be too low. Call it only between commits.
    */
   continueOpening?(): boolean;
+  /**
+   * Makes `close` overwrite what deleted rows have left in the database file. The result is false if the store cannot do that,
+   * so that only a rewrite removes it. A store in memory has no file.
+   */
+  wipeAtClose?(): boolean;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   /** Whether `maintain` is in the middle of checking or rebuilding a damaged database, or of adding checksums. */

@@ -3103,6 +3103,8 @@ export interface PurgeReply {
   readonly causes: readonly string[];
   /** more buckets were left alone than `skipped` has room for */
   readonly hasMoreSkipped?: boolean;
+  /** The DataNode overwrites the purged content in its database when it stops. Otherwise that needs `qdfs compact`. */
+  readonly wipesAtStop?: boolean;
 }
 
 export interface AuditedRequests {

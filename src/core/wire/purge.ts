@@ -4,7 +4,7 @@ import type { PurgeReply, PurgeRequest } from "./messages.ts";
 /** What a purge deletes. */
 export type PurgeScope = Omit<PurgeRequest, "id" | "step" | "absent">;
 
-export type PurgeCounts = Omit<PurgeReply, "done" | "skipped" | "hasMoreSkipped" | "causes">;
+export type PurgeCounts = Omit<PurgeReply, "done" | "skipped" | "hasMoreSkipped" | "causes" | "wipesAtStop">;
 
 export const NOTHING_PURGED: PurgeCounts = {
   trashFiles: 0,

@@ -30,6 +30,7 @@ interface Job {
   /** ChunkCollector.collectedBytes when the purge began. */
   readonly collectedBytes: number;
   strayBytes: number;
+  readonly wipesAtStop: boolean;
   readonly answers: Pauses;
   /** Monotonic. */
   askedAtMs: number;
@@ -68,7 +69,7 @@ export class PurgeService {
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
-    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes };
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, wipesAtStop: job.wipesAtStop };
   }
 
   /** Whether a step of this purge that deletes something has begun here. */
@@ -81,7 +82,7 @@ export class PurgeService {
   }
 
   #begin(request: PurgeRequest): Job {
-    const { orphans, runtime } = this.#parts;
+    const { orphans, runtime, store } = this.#parts;
     if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
     if (request.prefix !== "/" && isInternalName(checkedName(request.prefix)))
       throw new QdfsError("BAD_PATH", 'a path begins with "/"');
@@ -90,6 +91,7 @@ export class PurgeService {
       purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
       collectedBytes: orphans.collectedBytes,
       strayBytes: 0,
+      wipesAtStop: !request.dryRun && (store.wipeAtClose?.() ?? true),
       answers: new Pauses(runtime.timers),
       askedAtMs: 0,
       isAbandoned: false,

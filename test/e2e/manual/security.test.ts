@@ -50,7 +50,30 @@ test.if(LONG)("docs/operations/encryption.md works for an operator, and the disk
   expect(await guide.run("qdfs get /recognisable copy --wait 1m && cmp text copy && echo same")).toContain("same");
   for (const directory of ["/disk1/qdfs", "/disk2/qdfs", "/disk3/qdfs", "/var/lib/qdfs/super-2"]) await guide.kill(directory);
   await guide.run("grep -q recognisable text && ! grep -r recognisable /disk1 /disk2 /disk3 /var /backups");
-  expect(guide.left).toEqual(["age", "rclone"]);
+  expect(guide.left).toEqual(["existing", "age", "rclone"]);
+});
+
+test.if(LONG)("docs/operations/encryption.md converts a store that has data", async () => {
+  await using guide = await TypedDocument.open("docs/operations/encryption.md");
+  await guide.serve("qdfs server /disk1 --port 7000 --address 127.0.0.1:0");
+  await guide.run("head -c 32 /dev/urandom > /etc/qdfs.key; echo recognisable | qdfs put - /small");
+  await guide.stop("");
+  await guide.type("existing", { "qdfs server /disk1": "qdfs server /disk1 --port 7000 --address 127.0.0.1:0" });
+  expect(await guide.run("! grep -r recognisable /disk1 && qdfs cat /small")).toContain("recognisable");
+});
+
+test.if(LONG)("docs/operations/erase.md leaves nothing of an object's content on the disk", async () => {
+  await using guide = await TypedDocument.open("docs/operations/erase.md");
+  await guide.serve("qdfs server /disk1 --port 7000 --address 127.0.0.1:0 --bucket people");
+  await guide.write("large", "recognisable\n".repeat(100_000));
+  await guide.run(
+    "qdfs put large /people/anna.pdf; echo recognisable | qdfs put - /people/anna.pdf; echo kept | qdfs put - /other",
+  );
+  await guide.type("erase");
+  await guide.stop("");
+  await guide.run("grep -rq kept /disk1 && ! grep -r recognisable /disk1");
+  await guide.type("compact");
+  expect(guide.left).toEqual([]);
 });
 
 test.if(LONG)("docs/operations/encryption.md works with the tools that people have", async () => {

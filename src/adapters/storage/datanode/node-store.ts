@@ -1,6 +1,7 @@
 /** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
 
-import { assert, codeOf } from "../../../core/base/errors.ts";
+import { existsSync, statSync } from "node:fs";
+import { assert, codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { xxHash32 } from "../../../core/base/xxhash.ts";
@@ -29,6 +30,7 @@ import type { Ballot } from "../../../core/wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { SLOW_FLUSH_MS } from "../files/group-flush.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
@@ -36,6 +38,7 @@ import { LOW_DISK } from "../sqlite/copy-guard.ts";
 import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
 import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { isWipeNoted, noteWipe, WIPE_BYTES_MAX, wipeDatabase } from "../sqlite/wipe.ts";
 import { storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
@@ -143,6 +146,10 @@ export class SqliteNodeStore implements NodeStore {
   #maintainedSequence = 0;
   #hasCommitted = false;
   #isClosed = false;
+  readonly #isEncrypted: boolean;
+  /** Whether something was purged since the unused bytes of the file were last overwritten. */
+  #isWipeDue: boolean;
+  readonly #log: Log | undefined;
 
   /**
    * Opens or creates the database of the disk `diskId`.
@@ -174,6 +181,9 @@ export class SqliteNodeStore implements NodeStore {
     // The prefetcher cannot parse encrypted pages, and needs system calls of Linux.
     if (key !== undefined || process.platform !== "linux") this.#prefetcher.stop();
     this.#diskId = diskId;
+    this.#isEncrypted = key !== undefined;
+    this.#isWipeDue = isWipeNoted(database.path);
+    this.#log = log;
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
@@ -464,9 +474,10 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   /** Frees the space of all trimmed rows, if the disk has room to log the deletion. */
-  #deleteTrimmed(): void {
+  #deleteTrimmed(usesReserve = false): void {
     if (!this.#index.hasTrimmed) return;
-    this.#tryWrite(() => this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX));
+    const write = (): void => this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX);
+    this.#tryWrite(usesReserve ? () => this.#database.withReserve(write) : write);
   }
 
   damage(): readonly Damage[] {
@@ -692,6 +703,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     this.#tryWrite(() => this.#care.maintain(this.#hasRoom));
+    if (this.#isWipeDue && isIdle) this.#deleteTrimmed(); // a crash would bring the rows of purged versions back
     this.#tryWrite(() => this.#sums.save());
     this.#tryWrite(() => this.#damage.save());
     this.#damage.attempt("tables", () => {
@@ -714,7 +726,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#isClosed = true;
     this.#prefetcher.stop();
     try {
-      this.#deleteTrimmed();
+      this.#deleteTrimmed(this.#isWipeDue);
       if (this.#marks.unsaved) this.#tryWrite(() => this.#saveMarks()); // losing the marks only costs time
       this.#tryWrite(() => this.#sums.save());
       this.#tryWrite(() => this.#damage.save());
@@ -722,6 +734,31 @@ export class SqliteNodeStore implements NodeStore {
     } finally {
       this.#database.close();
     }
+    if (this.#isWipeDue) this.#wipe();
+  }
+
+  wipeAtClose(): boolean {
+    if (this.#isEncrypted || this.#database.usedBytes() + this.reusableBytes() > WIPE_BYTES_MAX) return false;
+    this.#isWipeDue = true;
+    noteWipe(this.#database.path);
+    return true;
+  }
+
+  /** A failure does not make the stop fail. The next stop tries again. */
+  #wipe(): void {
+    const { path } = this.#database;
+    let why: string | undefined;
+    try {
+      if (existsSync(`${path}-wal`)) why = "its log could not be applied";
+      else if (this.#isEncrypted || statSync(path).size > WIPE_BYTES_MAX) why = "it is encrypted, or too large";
+      else if (this.#index.hasTrimmed) why = "the deletion of some records could not be stored";
+      else wipeDatabase(path);
+    } catch (error) {
+      if (!isOperatingFailure(fileFailure(error, path))) throw error;
+      why = messageOf(error);
+    }
+    if (why !== undefined)
+      this.#log?.warn("purged content may still be in the database. To remove it, run `qdfs compact`", { path, why });
   }
 
   #saveMetaSums(): void {

@@ -5716,7 +5716,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.strayFiles != null) w.uint32(88).bool(m.strayFiles);
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, wipesAtStop: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5735,6 +5735,7 @@ function readPurgeReply(r: StrictReader, outer: number): Message {
       case 98: m.skipped.push(r.string()); break;
       case 106: m.causes.push(r.string()); break;
       case 168: m.hasMoreSkipped = r.bool(); break;
+      case 176: m.wipesAtStop = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5757,6 +5758,7 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.causes != null) for (const value of m.causes) w.uint32(106).string(value);
   if (m.movedBytes != null) w.uint32(160).uint64(m.movedBytes);
   if (m.hasMoreSkipped != null) w.uint32(168).bool(m.hasMoreSkipped);
+  if (m.wipesAtStop != null) w.uint32(176).bool(m.wipesAtStop);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };
