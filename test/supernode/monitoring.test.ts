@@ -126,6 +126,15 @@ describe("the events", () => {
     expect(cluster.runtime.lines.filter((line) => line.includes("warn"))).toEqual([]);
   });
 
+  test("name full disks as the cause if all DataNodes are up", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    for (const number of [2, 3]) await cluster.superNode.heartbeat(heartbeat(number, { freeBytes: 0 }));
+    const outages = told(cluster).filter(({ words }) => words.startsWith("some files"));
+    expect(outages.map(({ kind, words }) => [kind, words])).toEqual([
+      ["files-unavailable", "some files cannot be written: too few of their replicas have room"],
+    ]);
+  });
+
   test("say which alarm rose and fell, without the names of files", async () => {
     const cluster = await ScriptedCluster.of(3);
     const alarm = { kind: "corrupt", count: 1, words: ["/secret is damaged"] };

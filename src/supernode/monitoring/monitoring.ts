@@ -50,17 +50,23 @@ export class Monitoring {
     this.#reports.keep(members);
     const wasAvailable = this.#isAvailable;
     this.#isAvailable = isAvailable(map);
-    if (wasAvailable && !this.#isAvailable) {
-      const isMeant = map.nodes.every(({ number, state }) => state === NodeState.UP || this.#hasLeft(number));
-      const why = isMeant ? "DataNodes were stopped" : "too few of their replicas are up";
-      this.events.record(isMeant ? "files-stopped" : "files-unavailable", NOBODY, `some files cannot be read or written: ${why}`);
-    }
+    if (wasAvailable && !this.#isAvailable) this.#recordOutage(map);
     if (!wasAvailable && this.#isAvailable) this.events.record("files-available", NOBODY, "all files can be read and written");
     if (isMoving !== this.#isMoving && isMoving)
       this.events.record("rebalance-started", NOBODY, "partitions have started to move");
     if (isMoving !== this.#isMoving && !isMoving)
       this.events.record("rebalance-ended", NOBODY, "all partitions are where they belong");
     this.#isMoving = isMoving;
+  }
+
+  #recordOutage({ nodes }: ClusterMap): void {
+    const away = nodes.filter(({ state }) => state !== NodeState.UP);
+    if (away.length === 0)
+      this.events.record("files-unavailable", NOBODY, "some files cannot be written: too few of their replicas have room");
+    else if (away.every(({ number }) => this.#hasLeft(number)))
+      this.events.record("files-stopped", NOBODY, "some files cannot be read or written: DataNodes were stopped");
+    else
+      this.events.record("files-unavailable", NOBODY, "some files cannot be read or written: too few of their replicas are up");
   }
 
   history(request: HistoryRequest): HistoryReply {
