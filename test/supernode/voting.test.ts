@@ -211,6 +211,21 @@ describe("taking over", () => {
     expect(events.map(({ words }) => words)).toEqual(["sn-3 is down", "sn-3 is up again"]);
   });
 
+  test.each([
+    ["nobody", []],
+    ["only a member that has failed meanwhile", ["sn-3 is down"]],
+  ])("a leader that was suspended with all other servers reports %s as down", async (_, expected) => {
+    const cluster = await MembersCluster.of(3);
+    const [first, second, third] = cluster.members;
+    for (const machine of [...cluster.members, ...cluster.dataNodes]) cluster.freeze(machine);
+    cluster.runtime.advance(8_000);
+    if (expected.length > 0) cluster.kill(third);
+    for (const machine of [first, second, third, ...cluster.dataNodes]) cluster.thaw(machine);
+    cluster.runtime.advance(7_000);
+    const { events } = await cluster.until(cluster.at(first).events({ after: 0, sinceMs: 0, limit: 0 }));
+    expect(events.filter(({ kind }) => kind === "supernode-down").map(({ words }) => words)).toEqual(expected);
+  });
+
   test("a map that was chosen survives, although only one voter of those that are left has seen it", async () => {
     const cluster = await MembersCluster.of(3);
     const [first, second, third] = cluster.members;

@@ -39,7 +39,7 @@ import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";
 import type { NewAddresses } from "./new-addresses.ts";
-import { LEAD_MS, type Peers } from "./peers.ts";
+import { LEAD_MS, type Peers, SILENCE_MS } from "./peers.ts";
 
 /** A member that is silent for this long is reported as down in the event log. A normal restart takes less time. */
 const DOWN_MS = 5_000;
@@ -68,9 +68,10 @@ function refusal(why: string): QdfsError {
 
 export class Members {
   readonly #parts: MembersParts;
-  /** When this leader began to send heartbeats to each member, on the monotonic clock. */
+  /** When this leader began or resumed sending heartbeats to each member, on the monotonic clock. */
   readonly #calledSinceMs = new Map<number, number>();
   readonly #down = new Set<number>();
+  #lookedMs: number | undefined;
   #isStepping = false;
 
   constructor(parts: MembersParts) {
@@ -250,6 +251,11 @@ export class Members {
   #noteWhoIsDown(): void {
     const { runtime, peers, events } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
+    const lastMs = this.#lookedMs ?? nowMs;
+    this.#lookedMs = nowMs;
+    // A leader that was suspended has called nobody meanwhile, so that time is no silence of the others.
+    const lateMs = nowMs - lastMs - LEAD_MS - (runtime.rest?.excusedMs(lastMs, LEAD_MS) ?? 0);
+    if (lateMs > SILENCE_MS) this.#calledSinceMs.clear();
     for (const { number } of peers.others()) {
       const sinceMs = this.#calledSinceMs.get(number) ?? nowMs;
       this.#calledSinceMs.set(number, sinceMs);
