@@ -207,7 +207,14 @@ test("rows of an earlier release get checksums in the background, and its change
     await fill();
   }
   open();
-  store.maintain();
+  {
+    let nowMs = performance.now();
+    using _oneStepPerRound = spyOn(performance, "now").mockImplementation(() => {
+      nowMs += 100;
+      return nowMs;
+    });
+    store.maintain();
+  }
   expect(store.hasWorkLeft).toBe(true);
   for (let round = 0; round < 4; round += 1) store.maintain();
   expect(store.hasWorkLeft).toBe(false);
