@@ -15,7 +15,7 @@ import { isDamage, LARGE_PAGE_BYTES } from "./sqlite/sqlite.ts";
 export const SALVAGE_PLAN = "salvage.json";
 
 export const IF_TORN =
-  "If this directory was copied from a running server, copy it again instead, because the database may have changed while it was read";
+  "If this directory was copied from a running server, copy it again instead, or restore another backup, because the database may have changed while it was read";
 
 interface DamagedDirectory {
   readonly path: string;

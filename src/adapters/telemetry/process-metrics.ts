@@ -42,7 +42,11 @@ export class EventLoopWatch {
     const resting = Number(this.#runtime.rest?.isResting ?? false);
     return (
       durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]) +
-      metric("qdfs_resting", "1 while the process rests because nobody uses it, and otherwise 0.", [["", resting]])
+      metric(
+        "qdfs_resting",
+        "1 while the process rests because nobody uses it, and otherwise 0. Gateways on one port are added up.",
+        [["", resting]],
+      )
     );
   }
 }

@@ -61,7 +61,10 @@ export interface NamedPaths {
   readonly unnamed?: string | undefined;
   /** Set if one side of `cp` is local. */
   readonly transfer?: "upload" | "download" | undefined;
-  /** The last path names no cluster, although another does. It is taken as one in the cluster, but may be meant for a new local directory. */
+  /**
+   * The last path names no cluster, although another does. It is taken as one in the cluster, but may be meant for a new local
+   * directory.
+   */
   readonly hasBareTarget?: boolean;
 }
 

@@ -242,8 +242,8 @@ export function formatGarbage(garbage: Garbage | null | undefined): readonly str
 }
 
 /**
- * Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. Scripts read the
- * full table by position, so its columns keep their order.
+ * Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. Scripts read
+ * the full table by position, so its columns keep their order.
  */
 export function nodeColumns(rows: readonly NodeRow[], isBrief = false): readonly Column<NodeRow>[] {
   const zones = rows.some((row) => row.zone !== "");

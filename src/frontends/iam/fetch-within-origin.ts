@@ -7,7 +7,8 @@ export const ALL_REDIRECTS: readonly number[] = [301, 302, 303, ...REPEATING_RED
 
 /**
  * Follows a few redirects with these statuses by repeating the request. Any other redirect is returned as the answer. That
- * includes each one to another scheme, host or port, which would hand the request and its token to a server that nobody has named.
+ * includes each one to another scheme, host or port, which would hand the request and its token to a server that nobody has
+ * named.
  */
 export async function fetchWithinOrigin(url: string, request: RequestInit, statuses: readonly number[]): Promise<Response> {
   let current = new URL(url);

@@ -1,8 +1,8 @@
 /**
  * Decides whether requests name their bucket in the path or in the host name. Some services accept only one of the two.
  *
- * A profile that asks for the host name is not followed blindly. A service that does not know this style would take the first part
- * of a key for the bucket, so the host name is used only once the service has listed the bucket there.
+ * A profile that asks for the host name is not followed blindly. A service that does not know this style would take the first
+ * part of a key for the bucket, so the host name is used only once the service has listed the bucket there.
  */
 import { isIP } from "node:net";
 import { uriEncoded } from "../../core/base/uri.ts";

@@ -93,8 +93,10 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
 }
 
 function cliChoice(variable: Variable, profile: Settings, config: AwsConfig): CliChoice {
-  const isOn = (name: string): boolean =>
-    (variable(`AWS_${name.toUpperCase()}`) ?? profile.get(`s3.${name}`) ?? profile.get(name))?.toLowerCase() === "true";
+  const isOn = (variableName: string): boolean => {
+    const name = variableName.slice("AWS_".length).toLowerCase();
+    return (variable(variableName) ?? profile.get(`s3.${name}`) ?? profile.get(name))?.toLowerCase() === "true";
+  };
   // Several services advise this plugin, which reads the endpoint that is indented below `s3 =`.
   const hasPlugin = [...config.section("plugins").values()].includes("awscli_plugin_endpoint");
   const configured =
@@ -105,9 +107,9 @@ function cliChoice(variable: Variable, profile: Settings, config: AwsConfig): Cl
     profile.get("endpoint_url");
   return {
     region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile.get("region"),
-    endpointUrl: isOn("ignore_configured_endpoint_urls") ? undefined : configured,
+    endpointUrl: isOn("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ? undefined : configured,
     caBundle: variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle"),
-    amazonVariant: (isOn("use_fips_endpoint") ? "-fips" : "") + (isOn("use_dualstack_endpoint") ? ".dualstack" : ""),
+    amazonVariant: (isOn("AWS_USE_FIPS_ENDPOINT") ? "-fips" : "") + (isOn("AWS_USE_DUALSTACK_ENDPOINT") ? ".dualstack" : ""),
   };
 }
 

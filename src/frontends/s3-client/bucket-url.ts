@@ -1,6 +1,6 @@
 /**
- * Parses the URL of a bucket. After `s3://` comes a bucket, as for Amazon's tools, or the host of a service with TLS. After a host
- * comes the bucket. If the endpoint has a path, that stands between two double slashes: `https://HOST//PATH//BUCKET`.
+ * Parses the URL of a bucket. After `s3://` comes a bucket, as for Amazon's tools, or the host of a service with TLS. After a
+ * host comes the bucket. If the endpoint has a path, that stands between two double slashes: `https://HOST//PATH//BUCKET`.
  */
 import { QdfsError } from "../../core/base/errors.ts";
 

@@ -1,6 +1,8 @@
 /** What the ETags of other services mean. */
 
-/** With these headers, GCS, Swift and Alibaba OSS mark objects that are composed, appended to, or encrypted with a key service. */
+/**
+ * With these headers, GCS, Swift and Alibaba OSS mark objects that are composed, appended to, or encrypted with a key service.
+ */
 const NO_MD5_HEADERS: readonly string[] = [
   "x-amz-server-side-encryption-customer-algorithm",
   "x-goog-encryption-kms-key-name",

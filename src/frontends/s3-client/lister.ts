@@ -1,4 +1,7 @@
-/** Requests the pages of a listing, in the dialect that the service understands. It begins with Amazon's, and learns from the answers. */
+/**
+ * Requests the pages of a listing, in the dialect that the service understands. It begins with Amazon's, and learns from the
+ * answers.
+ */
 import { withDetails } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";

@@ -104,7 +104,9 @@ export function formAnswer({ request: { path, bucket, key, headers } }: PostForm
   return { status: status === "200" ? 200 : 204, location, body: "" };
 }
 
-/** A form without a policy counts as anonymous. If it names an access key and is denied, the likely cause is the missing field. */
+/**
+ * A form without a policy counts as anonymous. If it names an access key and is denied, the likely cause is the missing field.
+ */
 export function explainDenial({ signed, request: { headers } }: PostForm, error: unknown): unknown {
   const namesKey = Boolean(headers.get("awsaccesskeyid") || headers.get("x-amz-credential"));
   const isDenied = error instanceof S3Error && error.code === "AccessDenied";

@@ -63,7 +63,8 @@ interface DriveObject extends StoredObject {
 
 /**
  * An interrupted removal can be repeated.
- * @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE, WRONG_STATE: MinIO is running, or the store may have lost data; errors of the cluster
+ * @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE, WRONG_STATE: MinIO is running, or the store may have lost data; errors of the
+ * cluster
  */
 export async function removeCopied(parts: RemoveParts): Promise<RemovalCounts> {
   const { drives, inventory, remnants, record, client, pace } = parts;

@@ -13,6 +13,7 @@ import { replaced } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/client.ts";
 import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { diagnose } from "../../core/doctor/diagnose.ts";
 import { WINDOW_OPERATIONS } from "../../core/register/decide.ts";
@@ -190,7 +191,7 @@ class Rollback {
     const advice = diagnose(this.#call((client) => client.examine(0))).flatMap(({ fix }) => fix);
     const commands = [...new Set(advice)].filter((line) => !line.startsWith("#"));
     const removals = commands.filter((line) => /empt|--dead/.test(line));
-    const removal = `qdfs remove --dead ${nodeName(this.#machines.stale.dataHost.disk.number)} `;
+    const removal = shellCommand`qdfs remove --dead ${nodeName(this.#machines.stale.dataHost.disk.number)} `;
     const isRight =
       removals.length === 0
         ? commands[0]?.includes("--restored") === true && (!hasForked || commands.length === 1)

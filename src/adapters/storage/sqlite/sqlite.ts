@@ -50,7 +50,10 @@ export const SMALL_PAGE_BYTES = 4096;
  */
 export const LARGE_PAGE_BYTES = 16_384;
 
-/** Up to this size, every start checks the whole database, which takes about a second. A larger one is checked after it was copied. */
+/**
+ * Up to this size, every start checks the whole database, which takes about a second. A larger one is checked after it was
+ * copied.
+ */
 export const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 /** The system needs some milliseconds to drop this much of a file from its cache. */
 const UNCACHED_STEP_BYTES = 32 * MIB;

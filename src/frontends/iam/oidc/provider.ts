@@ -1,6 +1,7 @@
 /**
  * One OpenID Connect provider: its discovery document, its keys, and the calls to it. Only a sign-in waits for a provider. All
- * addresses come from the configuration or from the discovery document, and never from a token. A redirect can change only the path.
+ * addresses come from the configuration or from the discovery document, and never from a token. A redirect can change only the
+ * path.
  */
 import { createReadStream } from "node:fs";
 import * as v from "valibot";

@@ -36,7 +36,9 @@ export function publishes({ authorizer }: Call, acl: string | undefined, setting
   return isPublicAcl(isUnsupported ? PUBLIC_READ : acl, settings) && !isDiscarded;
 }
 
-/** Reports an unsupported public ACL as blocked if the bucket blocks all of them. Some are refused before its settings are read. */
+/**
+ * Reports an unsupported public ACL as blocked if the bucket blocks all of them. Some are refused before its settings are read.
+ */
 export async function asBlockedAcl(error: unknown, buckets: Buckets, bucket: string): Promise<unknown> {
   if (!(error instanceof UnsupportedPublicAcl)) return error;
   const settings = await buckets.settings(bucket).catch((failure: unknown) => ignoreFailure(asQdfsError(failure)));
