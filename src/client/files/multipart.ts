@@ -9,6 +9,7 @@
  * Completing the upload is one conditional change of the file. It moves no bytes, because the new version names the chunks where
  * they are (P21). tombstone-collector.ts removes what is left behind, also after a crash.
  */
+
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
@@ -27,6 +28,7 @@ import {
   RACE_ATTEMPTS_MAX,
 } from "../../core/limits.ts";
 import { headAlone, isLive } from "../../core/register/head.ts";
+import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { chunkCountOf, sizedExtents, sliceOf, type VersionExtents } from "../../core/wire/extents.ts";
 import type { NamePage, Version } from "../../core/wire/messages.ts";
@@ -199,6 +201,7 @@ export class MultipartUploads {
   ): Promise<PutResult> {
     const { clock } = this.#ports.runtime;
     const startedMs = clock.monotonicMs();
+    if (attributes.headers?.[SEALED] === undefined) for (const { version } of parts) refuseSealed(path, version);
     const sizeBytes = parts.reduce((sum, { version }) => sum + version.sizeBytes, 0);
     const all = parts.flatMap(({ version }) => sizedExtents(version));
     if (all.length > EXTENTS_MAX || chunkCountOf({ extents: all }) > CHUNKS_MAX)

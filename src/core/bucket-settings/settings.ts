@@ -124,11 +124,13 @@ export interface BucketSettings {
   /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
   readonly encryption?: {
     readonly hasBucketKey: boolean;
-    /** This is only shown to clients, because every bucket refuses customer-provided keys. */
+    /** "SSE-C" refuses writes with a client's key. */
     readonly blockedType?: string;
     /** The default is SSE-KMS. The ID is as the client sent it, and may be empty. Releases before 0.8.0 report SSE-S3. */
     readonly kmsKeyId?: string | undefined;
   };
+  /** Refuses writes with a client's key in a bucket that has no `encryption`. Releases before this setting refuse all of them. */
+  readonly blocksCustomerKeys?: boolean;
   readonly tags?: readonly (readonly [name: string, value: string])[];
   /** Gateways also find a version by the ID that it had at the service from which it was imported. */
   readonly hasImportedIds?: boolean;
@@ -258,6 +260,7 @@ const Stored = v.looseObject({
   quotaBytes: maybe(v.number()),
   quotaCountsDeleted: maybe(v.literal(true)),
   encryption: maybe(v.looseObject({ hasBucketKey: v.boolean(), blockedType: Text, kmsKeyId: Text })),
+  blocksCustomerKeys: maybe(v.literal(true)),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
   leftOut: maybe(v.picklist(["pending", "fetched"])),
   deletingSinceMs: maybe(v.number()),

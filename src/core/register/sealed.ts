@@ -1,7 +1,7 @@
 /**
- * A version is *sealed* if an S3 gateway has encrypted its content with a client's key (SSE-C). Its header SEALED, the *seal*, has
- * all that a gateway needs besides that key (s3-protocol/sealed-content.ts). Nothing else can decrypt the content. So it must
- * never be handed out as the file's content, or be stored without its seal. Pure.
+ * A version is *sealed* if an S3 gateway has encrypted its content with a client's key (SSE-C). Its header SEALED, the *seal*,
+ * has all that a gateway needs besides that key (s3-protocol/sealed-content.ts). Nothing else can decrypt the stored bytes. So
+ * they must never be handed out as the file's content, or be kept without their seal. Pure.
  */
 import { textBytes } from "../base/bytes.ts";
 import { type DetailsOf, detailsOf } from "../base/error-details.ts";

@@ -39,6 +39,7 @@ const SETTINGS = {
   notifications: { label: "notifications", ...NOT_COPIED, saved: true, declared: true },
   hasNoTrash: { label: "no trash", ...NOT_COPIED, saved: true, declared: true },
   encryption: { label: "encryption", ...NOT_COPIED, saved: true, declared: false },
+  blocksCustomerKeys: { label: "encryption", ...NOT_COPIED, saved: true, declared: false },
   tags: { label: "tags", imported: "tagging", mirrored: true, saved: true, declared: false },
   copyOf: { label: "mirror", ...NOT_COPIED, saved: false, declared: false },
   keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: true, declared: true },

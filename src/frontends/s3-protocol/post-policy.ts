@@ -1,4 +1,5 @@
 /** Policies of upload forms. With a policy, the owner of a secret key lets others upload certain files. */
+import { CUSTOMER_KEY } from "./customer-key.ts";
 import { S3Error } from "./s3-error.ts";
 import { timeIn } from "./values.ts";
 
@@ -29,7 +30,8 @@ export function checkPolicy(policy: string, fields: ReadonlyMap<string, string>,
     const { kind, field, value } = condition;
     const given = field === "bucket" ? bucket : (fields.get(field) ?? "");
     if (kind === "eq" ? given !== value : !startsWith(field, given, value)) {
-      throw denied(`Policy Condition failed: ${JSON.stringify([kind, `$${field}`, value])}`);
+      const shown = field.startsWith(CUSTOMER_KEY) ? "..." : value; // denials are logged
+      throw denied(`Policy Condition failed: ${JSON.stringify([kind, `$${field}`, shown])}`);
     }
     covered.add(field);
   }

@@ -1,7 +1,7 @@
 /**
- * An extension of GetObject, with which imports and mirrors carry a sealed version (core/register/sealed.ts) to another qdfs store
- * without its key. `?qdfs-stored=content` returns the stored bytes, and `?qdfs-stored=seal` a document with the stored headers that
- * describe them. That takes a second request, because a seal can be too large for an HTTP header.
+ * An extension of GetObject, with which imports and mirrors carry a sealed version (core/register/sealed.ts) to another qdfs
+ * store without its key. `?qdfs-stored=content` returns the stored bytes, and `?qdfs-stored=seal` a document with the headers
+ * that describe them. That takes a second request, because a seal can be too large for an HTTP header.
  */
 import * as v from "valibot";
 import type { FileVersion } from "../../client/types.ts";

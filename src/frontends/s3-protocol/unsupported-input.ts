@@ -7,6 +7,7 @@
 import { OWNER } from "./attributes.ts";
 import { GRANT_HEADERS } from "./canned-acl.ts";
 import { isChecksumOfNothing } from "./checksums.ts";
+import { CUSTOMER_KEY_HEADERS, SOURCE_KEY_HEADERS } from "./customer-key.ts";
 import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 
@@ -45,6 +46,7 @@ export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
   "no object has annotations": ["x-amz-object-annotation-directive"],
   "it concerns transitions, which are refused": ["x-amz-transition-default-minimum-object-size"],
   "it saves calls to a key service, and qdfs makes none": ["x-amz-server-side-encryption-bucket-key-enabled"],
+  "the operation neither reads nor writes content with that key": [...CUSTOMER_KEY_HEADERS, ...SOURCE_KEY_HEADERS],
   "no test notification is sent anyway": ["x-amz-skip-destination-validation"],
   "object lock can be turned on without a token": ["x-amz-bucket-object-lock-token"],
   "it permits something that the operation does not need": ["x-amz-bypass-governance-retention"],

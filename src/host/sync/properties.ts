@@ -1,9 +1,11 @@
 /** What a file in a cluster has besides its content, time and mode: which of it a sync carries, and which a copy lacks. */
+
 import type { FileVersion } from "../../client/types.ts";
 import { typedName } from "../../core/base/path.ts";
 import { andList } from "../../core/base/text.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { LASTING_HEADERS } from "../../core/register/file-attributes.ts";
+import { isSealed } from "../../core/register/sealed.ts";
 import {
   CHECKSUM,
   PARTS,
@@ -43,10 +45,12 @@ function textOf(values: Properties["headers"], isWanted = (_name: string): boole
 
 /**
  * What a copy in a cluster gets. Locks and ACLs stay behind, because the target's bucket decides about its own protection.
- * The ETag and the checksums describe the content, so they are true of the copy as well.
+ * The ETag and the checksums describe the content, so they are true of the copy as well, unless they need a client's key. Of such
+ * objects, only the empty marker of a directory is ever copied.
  */
 export function carried({ contentType, metadata, headers }: Properties): Omit<Properties, "owner"> {
-  const isCarried = (name: string) => CHOSEN.includes(name) || name === "etag" || name === PARTS || name.startsWith(CHECKSUM);
+  const isOfContent = (name: string) => name === "etag" || name === PARTS || name.startsWith(CHECKSUM);
+  const isCarried = (name: string) => CHOSEN.includes(name) || (isOfContent(name) && !isSealed({ headers }));
   return { contentType, metadata, headers: Object.fromEntries(Object.entries(headers).filter(([name]) => isCarried(name))) };
 }
 

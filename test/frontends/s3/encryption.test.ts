@@ -54,8 +54,7 @@ test("an encrypted cluster accepts AES256 alone, says so in its answers, and the
   const put = async (headers) => (await s3.send("PUT", "/photos/a", "x", headers)).status;
   for (const name of ["aws:kms", "aws:kms:dsse"]) expect(await put({ [HEADER]: name })).toBe(501);
   for (const name of ["aes256", "AES128", ""]) expect(await put({ [HEADER]: name })).toBe(400);
-  for (const name of ["aws-kms-key-id", "customer-algorithm"])
-    expect(await put({ ...ASKED, [`${HEADER}-${name}`]: "a" })).toBe(501);
+  expect(await put({ ...ASKED, [`${HEADER}-aws-kms-key-id`]: "a" })).toBe(501);
   expect((await s3.send("PUT", "/missing/a", "x", ASKED)).status).toBe(404);
   expect(outcome(await s3.send("HEAD", "/photos/old"))).toBe("200 null");
 

@@ -186,7 +186,9 @@ test("a bucket may block SSE-C, which neither turns its default encryption on no
     ];
   };
   const byDefault = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } };
-  expect(await block(s3, "SSE-C")).toEqual([200, 404]);
+  expect(await block(s3, "SSE-C")).toEqual([200, 200]);
+  expect((await s3.send("GET", "/photos?encryption")).text).not.toContain("ByDefault");
+  expect(await block(s3, "NONE")).toEqual([200, 404]);
   expect(await block(s3, "SSE-S3")).toEqual([400, 404]);
   expect(await block(s3, "SSE-C", byDefault)).toEqual([400, 404]);
   expect(await block(encrypted, "SSE-C")).toEqual([404, 404]);

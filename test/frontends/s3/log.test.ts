@@ -54,8 +54,8 @@ test("the first 501 of each kind is logged without secrets, and a flood of kinds
     expect((await cluster.until(gateway.answer({ ...request, body: (async function* () {})() }))).status).toBe(501);
   };
   const lines = () => runtime.lines.filter((line) => line.includes("a request got 501"));
-  for (let count = 0; count < 3; count += 1) await put("x-amz-server-side-encryption-customer-key");
-  expect(lines()).toEqual([expect.stringMatching(/PutObject.*x-amz-server-side-encryption-customer-key.*sdk\/1\.2/)]);
+  for (let count = 0; count < 3; count += 1) await put("x-amz-rename-source");
+  expect(lines()).toEqual([expect.stringMatching(/PutObject.*x-amz-rename-source.*sdk\/1\.2/)]);
   for (let count = 0; count < 150; count += 1) await put(`x-amz-invented-${count}`);
   expect(lines()).toHaveLength(100);
   spyOn(runtime.clock, "monotonicMs").mockReturnValue(runtime.clock.monotonicMs() + 3_600_000);

@@ -135,8 +135,8 @@ test("an error says what is not supported, because clients show only its message
   expect(await message("PUT", "/any/a", "", { "x-amz-acl": "log-delivery-write" })).toBe(
     "qdfs does not support x-amz-acl: log-delivery-write. The ACLs are private and public-read. A bucket policy can grant more.",
   );
-  expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption-customer-algorithm": "AES256" })).toBe(
-    "qdfs does not support x-amz-server-side-encryption-customer-algorithm in this request.",
+  expect(await message("PUT", "/any/a", "", { "x-amz-write-offset-bytes": "1" })).toBe(
+    "qdfs does not support x-amz-write-offset-bytes in this request.",
   );
   expect(await message("PUT", "/any?replication")).toBe("qdfs does not support PUT /bucket?replication.");
 });

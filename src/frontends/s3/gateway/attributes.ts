@@ -8,6 +8,7 @@ import { header, targetOf } from "../../s3-protocol/target.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import type { Call, S3Response } from "./call.ts";
 import { checkConditions } from "./conditions.ts";
+import { openedVersion } from "./customer-keys.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 
@@ -18,7 +19,7 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
   const asked = (header(call, "x-amz-object-attributes") ?? "").split(",").map((name) => name.trim());
   const unknown = asked.find((name) => !ATTRIBUTES.includes(name));
   if (unknown !== undefined) throw invalidValue("x-amz-object-attributes", unknown);
-  const version = await requiredVersion(call, targetOf(call));
+  const version = openedVersion(call, await requiredVersion(call, targetOf(call)));
   checkConditions(call, version);
   // Only headers append the number of parts to a composite checksum.
   const elements = Object.entries(checksumElements(checksumHeaders(version.headers)));

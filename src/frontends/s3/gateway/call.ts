@@ -8,6 +8,7 @@ import type { Callers } from "../../iam/callers.ts";
 import type { ClusterAccess, Owners } from "../../iam/owners.ts";
 import type { Signer } from "../../iam/sessions.ts";
 import type { Algorithm } from "../../s3-protocol/checksums.ts";
+import type { CustomerKey } from "../../s3-protocol/customer-key.ts";
 import type { KmsLabel } from "../../s3-protocol/kms-label.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import type { Payload } from "../../s3-protocol/payload.ts";
@@ -65,6 +66,9 @@ export interface Call extends ClusterAccess {
   readonly kms?: KmsOptions | undefined;
   /** The headers to store with a new version that is written with SSE-KMS. */
   readonly kmsLabel?: KmsLabel | undefined;
+  /** The client's key (SSE-C) for the request's object, and for the source of a copy. */
+  readonly customerKey?: CustomerKey | undefined;
+  readonly sourceKey?: CustomerKey | undefined;
   readonly readNotifier?: ReadNotifier | undefined;
   readonly sources?: EventSources | undefined;
   /** Undefined: the response cannot send pinned bytes. */

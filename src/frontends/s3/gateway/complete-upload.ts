@@ -4,6 +4,7 @@ import type { Part } from "../../../client/files/multipart.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { lostRace } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
+import { isSealed, SEALED } from "../../../core/register/sealed.ts";
 import type { Version } from "../../../core/wire/messages.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { ifUnchanged } from "../../buckets/unchanged.ts";
@@ -21,6 +22,7 @@ import {
 import {
   type Algorithm,
   CHECKSUM_ALGORITHMS,
+  CHECKSUM_HEADERS,
   compositeChecksum,
   DEFAULT_ALGORITHM,
   fullObjectChecksum,
@@ -29,18 +31,21 @@ import {
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
 import { canRead } from "../../s3-protocol/client-exceptions.ts";
+import { customerKeyHeaders } from "../../s3-protocol/customer-key.ts";
 import { kmsLabelIn } from "../../s3-protocol/kms-label.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { fits, withinLimit, withPartChecksums } from "../../s3-protocol/part-checksums.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { formatSeal, type ObjectKey, sealOf } from "../../s3-protocol/sealed-content.ts";
 import { header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
 import type { Call, S3Response } from "./call.ts";
 import { conditionally, untilUnchanged } from "./conditions.ts";
+import { requireKeyOf } from "./customer-keys.ts";
 import { expirationHeaders } from "./expiration.ts";
-import { ALGORITHM, CONDITION, inUpload, uploadId, usualType } from "./multipart.ts";
+import { ALGORITHM, CONDITION, inUpload, keyForChecksums, uploadId, usualType, withKnownChecksums } from "./multipart.ts";
 import { doneHeaders } from "./objects.ts";
 import { writtenHeaders } from "./versioning.ts";
 
@@ -62,17 +67,24 @@ function namedParts(sent: XmlNode): readonly Named[] {
   return named;
 }
 
-/** @throws S3Error InvalidPart, EntityTooSmall */
-function chosenParts(named: readonly Named[], stored: readonly (Part | undefined)[]): readonly Part[] {
+/**
+ * Without its key, the checksums of an encrypted part are unknown. Its ETag shows all the same that it is the one that was named.
+ * @throws S3Error InvalidPart, EntityTooSmall
+ */
+function chosenParts(
+  named: readonly Named[],
+  stored: readonly (Part | undefined)[],
+  key: ObjectKey | undefined,
+): readonly Part[] {
   const parts = named.map(({ number, element }, at) => {
     const part = stored[at];
     const etag = (element.textOf("ETag") ?? "").replaceAll('"', "");
     if (part === undefined || etagOf(part.version) !== etag)
       throw new S3Error("InvalidPart", "A part was not uploaded, or has a different ETag.", { PartNumber: number, ETag: etag });
-    const own: Record<string, string> = { Size: String(part.version.sizeBytes), ...checksumElements(part.version.headers) };
-    const differing = element.children.find(
-      ({ name, text }) => /^(?:Size|Checksum)/.test(name) && text !== "" && text !== own[name],
-    );
+    const known = withKnownChecksums(part.version, key);
+    const own: Record<string, string> = { Size: String(known.sizeBytes), ...checksumElements(known.headers) };
+    const compared = isSealed(known) ? /^Size/ : /^(?:Size|Checksum)/;
+    const differing = element.children.find(({ name, text }) => compared.test(name) && text !== "" && text !== own[name]);
     if (differing === undefined) return part;
     throw new S3Error("InvalidPart", `A part was not uploaded with this ${differing.name}.`, { PartNumber: number });
   });
@@ -118,12 +130,14 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
   const path = nameOf(request);
   return await inUpload(call, async (upload) => {
     const begun = await client.uploads.attributes(upload);
+    const hasChecksum = CHECKSUM_HEADERS.some((name) => header(call, name) !== undefined);
+    const key = hasChecksum ? requireKeyOf(call, begun) : keyForChecksums(call, begun);
     const numbers = named.map(({ number }) => number);
-    const parts = chosenParts(named, await client.uploads.parts(upload, numbers));
+    const parts = chosenParts(named, await client.uploads.parts(upload, numbers), key);
     const { contentType, metadata, headers: all } = begun;
     const { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type, ...rest } = all;
     const kept = Object.fromEntries(Object.entries(rest).filter(([name]) => !name.startsWith(CONDITION)));
-    const versions = parts.map(({ version }) => version);
+    const versions = parts.map(({ version }) => withKnownChecksums(version, key));
     const checksums = await checksumOfObject(call, versions, parseAlgorithm(algorithm), type);
     const sizeBytes = versions.reduce((sum, part) => sum + part.sizeBytes, 0);
     const said = header(call, "x-amz-mp-object-size") ?? String(sizeBytes);
@@ -132,7 +146,8 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     const write = await ObjectWrite.begin(call, WRITE_RULES.s3, path);
     await write.requireRoom(sizeBytes);
     const copied = versions.some((part) => part.headers[MADE_BY]) && { [MADE_BY]: "CompleteMultipartUpload" };
-    const headers = await headersOfObject({ ...kept, ...copied, [UPLOAD]: upload.id }, checksums, versions);
+    const plain = await headersOfObject({ ...kept, ...copied, [UPLOAD]: upload.id }, checksums, versions);
+    const headers = withSealOfParts(plain, begun, parts, key);
     const attributes = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = ifUnchanged(before)) =>
       client.uploads.complete(upload, parts, attributes, { ...condition, by }),
@@ -159,6 +174,22 @@ async function headersOfObject(
   return fits(withDefault) ? withDefault : withinLimit(headers);
 }
 
+/** An object's seal has the key of its upload, and the segments of its parts. Without the client's key, it has no checksums. */
+function withSealOfParts(
+  headers: Version["headers"],
+  begun: Version,
+  parts: readonly Part[],
+  key: ObjectKey | undefined,
+): Version["headers"] {
+  const seal = sealOf(begun);
+  const plainPart = seal && parts.find(({ version }) => !isSealed(version));
+  if (plainPart)
+    throw new S3Error("InvalidPart", "A part was uploaded without the client's key.", { PartNumber: plainPart.number });
+  if (seal === undefined) return headers;
+  const segments = parts.flatMap(({ version }) => sealOf(version)?.segments ?? []);
+  return key?.sealHeaders(headers, segments) ?? { ...headers, [SEALED]: formatSeal({ ...seal, segments }) };
+}
+
 /** Adds the preconditions (If-Match, If-None-Match) that were sent with CreateMultipartUpload to the request's headers. */
 function withConditionsOf({ headers: stored }: Version, call: Call): Call {
   const begun = Object.entries(stored).filter(([name]) => name.startsWith(CONDITION));
@@ -175,10 +206,11 @@ async function completed(
   done: Readonly<Record<string, string>>,
 ): Promise<S3Response> {
   const { request, origin } = call;
-  const { headers } = made;
+  const { headers } = withKnownChecksums(made, call.customerKey && requireKeyOf(call, made));
+  const encryption = isSealed(made) ? customerKeyHeaders(call.customerKey) : kmsLabelIn(headers);
   const etag = `"${headers.etag}"`;
   return {
-    headers: { etag, ...kmsLabelIn(headers), ...(await expirationHeaders(call, made)), ...done },
+    headers: { etag, ...encryption, ...(await expirationHeaders(call, made)), ...done },
     body: xml("CompleteMultipartUploadResult", {
       // Clients store `Location` as the URL of the object.
       Location: `${origin}${request.path}`,

@@ -1,13 +1,15 @@
 /**
  * Server-side encryption. The DataNodes encrypt their whole data directories, so encryption covers all objects or none. A request
  * for it either marks the cluster as encrypted permanently (levels/encryption.ts), or is rejected. SSE-KMS differs from SSE-S3
- * only in a label (kms-label.ts).
+ * only in a label (kms-label.ts). A client's own key (SSE-C) takes the place of both (customer-keys.ts).
  */
+
 import * as v from "valibot";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { canRead } from "../../s3-protocol/client-exceptions.ts";
+import { CUSTOMER_ALGORITHM, customerKeyHeaders } from "../../s3-protocol/customer-key.ts";
 import { AWS_KMS, KMS_ARN_PREFIX, KMS_LABEL, type KmsLabel, kmsKeyNameOf, makeKmsLabel } from "../../s3-protocol/kms-label.ts";
 import { invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { isTrue, oneOf } from "../../s3-protocol/values.ts";
@@ -19,6 +21,7 @@ const KEY_ID = `${ENCRYPTION}-aws-kms-key-id`;
 const CONTEXT = `${ENCRYPTION}-context`;
 export const ENCRYPTION_HEADERS: readonly string[] = [ENCRYPTION, KEY_ID, CONTEXT];
 const AES256 = "AES256";
+const SSE_C = "SSE-C";
 const KMS_HINT = ` Ask for ${AES256}. ${AWS_KMS} works only if \`qdfs server\` has MINIO_KMS_SECRET_KEY.`;
 const AUTOMATIC_HINT = " MINIO_KMS_AUTO_ENCRYPTION asks for it. To write without encryption, unset that variable on the server.";
 const Context = v.pipe(
@@ -33,8 +36,11 @@ const Context = v.pipe(
  * @returns the label for a new version, if the first of these three that asks for encryption asks for SSE-KMS
  * @throws S3Error InvalidRequest, InvalidArgument, NotImplemented, kms:KeyNotFound
  */
-export async function honourEncryption(call: ClusterAccess & Pick<Call, "request" | "kms">): Promise<KmsLabel | undefined> {
-  const { client, buckets, kms, request } = call;
+export async function honourEncryption(
+  call: ClusterAccess & Pick<Call, "request" | "kms" | "customerKey">,
+): Promise<KmsLabel | undefined> {
+  const { client, buckets, kms, request, customerKey } = call;
+  if (customerKey !== undefined) return await allowCustomerKey(call, request.bucket).then(() => undefined);
   const [asked, keyId, context] = ENCRYPTION_HEADERS.map((name) => request.headers.get(name));
   if (asked !== undefined) validateAlgorithm(ENCRYPTION, asked, kms);
   if (keyId) validateKeyId(KEY_ID, keyId, asked, kms);
@@ -50,12 +56,30 @@ export async function honourEncryption(call: ClusterAccess & Pick<Call, "request
   return algorithm === AWS_KMS && kms !== undefined ? makeKmsLabel(kms.keyName, context) : undefined;
 }
 
+/** Checks that the bucket and the store take a write with a client's key. @throws S3Error AccessDenied, InvalidRequest */
+async function allowCustomerKey({ client, buckets }: ClusterAccess, bucket: string): Promise<void> {
+  const { blocksCustomerKeys, encryption } = await buckets.require(bucket);
+  if (blocksCustomerKeys || encryption?.blockedType === SSE_C)
+    throw new S3Error("AccessDenied", "The bucket blocks writes with a client's key (SSE-C). See its BlockedEncryptionTypes.");
+  try {
+    await client.requireCustomerKeys();
+  } catch (error) {
+    if (codeOf(error) !== "NOT_ALLOWED") throw error;
+    throw new S3Error("InvalidRequest", `This store must be upgraded first: ${messageOf(error)}.`);
+  }
+}
+
 function algorithmOf(kmsKeyId: string | undefined): string {
   return kmsKeyId === undefined ? AES256 : AWS_KMS;
 }
 
 /** Turns the label among the headers of a response into the headers of S3. An unencrypted cluster only drops the label. */
-export function reportEncryption(access: ClusterAccess, headers: S3Response["headers"] = {}): Readonly<Record<string, string>> {
+export function reportEncryption(
+  access: ClusterAccess & Pick<Call, "customerKey">,
+  headers: S3Response["headers"] = {},
+): Readonly<Record<string, string>> {
+  if (access.customerKey !== undefined || CUSTOMER_ALGORITHM in headers)
+    return { ...headers, ...customerKeyHeaders(access.customerKey) };
   if (headers[KMS_LABEL.keyName] === undefined) return { ...encryptionHeaders(access), ...headers };
   const { [KMS_LABEL.keyName]: keyName, [KMS_LABEL.context]: context, ...others } = headers;
   if (!access.client.map.encrypted) return others;
@@ -68,7 +92,9 @@ export function encryptionHeaders({ client }: ClusterAccess): Readonly<Record<st
 }
 
 export async function getBucketEncryption({ buckets, request }: Call): Promise<S3Response> {
-  const { encryption } = await buckets.requireCurrent(request.bucket);
+  const { encryption, blocksCustomerKeys } = await buckets.requireCurrent(request.bucket);
+  if (encryption === undefined && blocksCustomerKeys && canRead(request, "encryptionOptions"))
+    return { body: xml("ServerSideEncryptionConfiguration", { Rule: { BlockedEncryptionTypes: { EncryptionType: SSE_C } } }) };
   if (encryption === undefined)
     throw new S3Error("ServerSideEncryptionConfigurationNotFoundError", "The bucket has no default encryption.");
   const { hasBucketKey, blockedType, kmsKeyId } = encryption;
@@ -86,11 +112,19 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
   const hasBucketKey = isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled"));
   const blocked = rule?.first("BlockedEncryptionTypes");
-  for (const { name, text } of blocked?.children ?? []) oneOf(name, text, ["SSE-C", "NONE"]);
-  const blockedType = blocked?.textOf("EncryptionType");
+  const types = (blocked?.children ?? []).map(({ name, text }) => oneOf(name, text, [SSE_C, "NONE"]));
+  const isBlocked = types.includes(SSE_C);
+  const blockedType = isBlocked ? SSE_C : blocked?.textOf("EncryptionType");
   if (blocked !== undefined && byDefault === undefined) {
     await buckets.require(request.bucket);
-    await buckets.change(request.bucket, ({ encryption }) => ({ encryption: encryption && { ...encryption, blockedType } }), by);
+    await buckets.change(
+      request.bucket,
+      ({ encryption }) => ({
+        encryption: encryption && { ...encryption, blockedType },
+        blocksCustomerKeys: (isBlocked && !encryption) || undefined,
+      }),
+      by,
+    );
     return {};
   }
   const algorithm = byDefault?.textOf("SSEAlgorithm");
@@ -101,13 +135,17 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   const kmsKeyId = algorithm === AWS_KMS ? keyId : undefined;
   await buckets.require(request.bucket);
   await requireEncryption(call);
-  await buckets.change(request.bucket, () => ({ encryption: { hasBucketKey, blockedType, kmsKeyId } }), by);
+  await buckets.change(
+    request.bucket,
+    () => ({ encryption: { hasBucketKey, blockedType, kmsKeyId }, blocksCustomerKeys: undefined }),
+    by,
+  );
   return {};
 }
 
 /** Removes only the bucket's default setting. The cluster stays encrypted. */
 export async function deleteBucketEncryption({ buckets, request, by }: Call): Promise<S3Response> {
-  await buckets.change(request.bucket, () => ({ encryption: undefined }), by);
+  await buckets.change(request.bucket, () => ({ encryption: undefined, blocksCustomerKeys: undefined }), by);
   return { status: 204 };
 }
 

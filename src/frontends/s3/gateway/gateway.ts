@@ -42,6 +42,7 @@ import { asBlockedAcl, NO_DOCUMENT } from "./acl.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
 import { chooseCopySource, sourceKeyWithSpaces } from "./copy-source.ts";
 import { corsHeaders, preflight } from "./cors.ts";
+import { keysIn } from "./customer-keys.ts";
 import { ENCRYPTION, honourEncryption, reportEncryption } from "./encryption.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
 import { memoryNeedOf, reserveWhileReading } from "./memory-needs.ts";
@@ -545,7 +546,10 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   // The caller of a batch may have its rights only from the bucket's policy, so that it cannot read the settings itself.
   const reader = AUTHORIZED_BY_HANDLER.includes(name) ? owners.gateway : store;
   if (changesObjects(request, name)) await refuseIfCopy(reader, WRITE_RULES.s3, request.bucket);
-  const kmsLabel = headers.has(ENCRYPTION) ? await honourEncryption({ ...store, request, kms: received.kms }) : undefined;
+  const keys = keysIn(request, headers, arrival.isSecure);
+  const kmsLabel = headers.has(ENCRYPTION)
+    ? await honourEncryption({ ...store, ...keys, request, kms: received.kms })
+    : undefined;
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
   await received.memory?.add(memoryNeedOf(name, request));
@@ -558,10 +562,11 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     currentAuthorizer,
     document,
     kmsLabel,
+    ...keys,
     by: authorOf(signer),
   };
   const answer = await (request.atMs === undefined ? handler(call) : readView(call, handler));
   const visible = await authorizer.visibleHeaders(answer.headers);
-  const shown = showsEncryption || headers.has(ENCRYPTION) ? reportEncryption(store, visible) : visible;
+  const shown = showsEncryption || headers.has(ENCRYPTION) ? reportEncryption(call, visible) : visible;
   return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...shown } };
 }

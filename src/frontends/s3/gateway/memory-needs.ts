@@ -1,5 +1,7 @@
 /** How much memory each operation reserves (../request-memory.ts). Short operations with small answers reserve none. */
+
 import { DOWNLOAD_PIECE_BYTES, KIB } from "../../../core/limits.ts";
+import { CUSTOMER_KEY, SOURCE_KEY } from "../../s3-protocol/customer-key.ts";
 import type { Payload } from "../../s3-protocol/payload.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import type { Reservation } from "../request-memory.ts";
@@ -16,7 +18,15 @@ const LISTED_MAX = 1_000;
 /** A body is in memory in this many forms, such as its pieces, their concatenation, its text and the parsed document. */
 const BODY_COPIES = 4;
 
-export function memoryNeedOf(operation: string, { headers, query }: S3Request): number {
+export function memoryNeedOf(operation: string, request: S3Request): number {
+  // A cipher holds one more piece.
+  const isCiphered = request.headers.has(CUSTOMER_KEY) || request.headers.has(SOURCE_KEY);
+  if (isCiphered && operation === "CopyObject") return UPLOAD_BYTES + 2 * DOWNLOAD_PIECE_BYTES; // it may write the bytes again
+  const needBytes = plainNeedOf(operation, request);
+  return needBytes > 0 && isCiphered ? needBytes + DOWNLOAD_PIECE_BYTES : needBytes;
+}
+
+function plainNeedOf(operation: string, { headers, query }: S3Request): number {
   switch (operation) {
     case "GetObject":
     case "CopyObject":

@@ -4,6 +4,8 @@ import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../../client/files/multipart.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
+import { isSealed } from "../../../core/register/sealed.ts";
+import type { Version } from "../../../core/wire/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
@@ -19,17 +21,14 @@ import {
 } from "../../s3-protocol/attributes.ts";
 import {
   type Algorithm,
-  checksumStream,
   checksumsOfNothing,
   DEFAULT_ALGORITHM,
-  hashInTransit,
-  headerOf,
   isJoinable,
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
-import { bodyHash } from "../../s3-protocol/hash-thread.ts";
 import { type KmsLabel, kmsLabelIn } from "../../s3-protocol/kms-label.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
+import { type ObjectKey, withoutChecksums } from "../../s3-protocol/sealed-content.ts";
 import { copySource, header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -37,7 +36,9 @@ import { aclHeaders } from "./acl.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
 import { sourceVersion } from "./copies.ts";
+import { newObjectKey, requireKeyOf, storedForm } from "./customer-keys.ts";
 import { abortHeaders } from "./expiration.ts";
+import { hashedContent } from "./hashed-content.ts";
 import { commonPrefixOf, encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
@@ -82,7 +83,8 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const acl = await aclHeaders(call, settings);
   const begun = { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions };
   checkAttributeSizes({ ...attributes, headers: { ...begun, ...addedByCompletion(parseAlgorithm(headers[ALGORITHM])) } });
-  const { id } = await client.uploads.begin(nameOf(request), { ...attributes, headers: begun }, by);
+  const stored = newObjectKey(call)?.sealHeaders(begun, []) ?? begun;
+  const { id } = await client.uploads.begin(nameOf(request), { ...attributes, headers: stored }, by);
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
   return {
     headers: { ...headers, ...(await abortHeaders(call, call.nowMs)) },
@@ -116,21 +118,43 @@ export function usualType(algorithm: Algorithm): string {
   return algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE";
 }
 
-/** Every part gets a checksum of the upload's algorithm, whether its client sends one or not, and reports the upload's label. */
-async function readUploadChoices({ client }: Call, upload: MultipartUpload): Promise<{ algorithm: Algorithm; label: KmsLabel }> {
-  const { headers } = await client.uploads.attributes(upload);
-  return { algorithm: parseAlgorithm(headers[ALGORITHM]) ?? DEFAULT_ALGORITHM, label: kmsLabelIn(headers) };
+interface UploadChoices {
+  /** Every part gets such a checksum, whether its client sends one or not. */
+  readonly algorithm: Algorithm;
+  readonly label: KmsLabel;
+  readonly key: ObjectKey | undefined;
+}
+
+/** What the beginning of an upload has decided for its parts. @throws S3Error as requireKeyOf */
+async function readUploadChoices(call: Call, upload: MultipartUpload): Promise<UploadChoices> {
+  const begun = await call.client.uploads.attributes(upload);
+  const { headers } = begun;
+  const algorithm = parseAlgorithm(headers[ALGORITHM]) ?? DEFAULT_ALGORITHM;
+  return { algorithm, label: kmsLabelIn(headers), key: requireKeyOf(call, begun) };
+}
+
+/** Listing and joining the parts needs the client's key only for the checksums that the upload has asked for. */
+export function keyForChecksums(call: Call, begun: Version): ObjectKey | undefined {
+  return call.customerKey === undefined && begun.headers[ALGORITHM] === undefined ? undefined : requireKeyOf(call, begun);
+}
+
+/** A part or an object with the checksums that the request can know. */
+export function withKnownChecksums<Stored extends Pick<Version, "headers" | "sizeBytes">>(
+  stored: Stored,
+  key: ObjectKey | undefined,
+): Stored {
+  return isSealed(stored) ? (key?.open(stored) ?? { ...stored, headers: withoutChecksums(stored.headers) }) : stored;
 }
 
 export async function uploadPart(call: Call): Promise<S3Response> {
   const number = partNumber(call);
   return await inUpload(call, async (upload) => {
-    const { algorithm, label } = await readUploadChoices(call, upload);
+    const { algorithm, label, key } = await readUploadChoices(call, upload);
     const payload = call.payload(algorithm);
     checkSize(payload.sizeBytes);
     const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(call.request));
-    const body = await write.withinQuota(payload.body, payload.sizeBytes);
-    const written = () => ({ ...payload.summary().checksums, etag: payload.summary().md5 });
+    const { body, sealed } = storedForm(await write.withinQuota(payload.body, payload.sizeBytes), key);
+    const written = () => sealed({ ...payload.summary().checksums, etag: payload.summary().md5 });
     const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
     const { version } = await call.client.uploads.put(upload, number, body, options);
     return { headers: { ...payload.summary().checksums, ...label, etag: `"${etagOf(version)}"` } };
@@ -141,7 +165,7 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   const { client } = call;
   const number = partNumber(call);
   const source = copySource(call);
-  const { found, headers } = await sourceVersion(call, source);
+  const { found, headers, key: sourceKey } = await sourceVersion(call, source);
   const { sizeBytes } = found.version;
   const range = copiedRange(call, sizeBytes);
   const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
@@ -149,40 +173,23 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   await write.requireRoom(sizeHintBytes);
   const { passingBody: body } = range === undefined ? found : found.withRange(range);
   return await inUpload(call, async (upload) => {
-    const { algorithm, label } = await readUploadChoices(call, upload);
-    const { content, digests } = hashedPart(body, sizeHintBytes, algorithm);
+    const { algorithm, label, key } = await readUploadChoices(call, upload);
+    const { content, digests } = hashedContent(body, sizeHintBytes, algorithm);
+    const stored = storedForm(content, key);
+    const written = () => stored.sealed({ ...digests, [MADE_BY]: "Copy" });
     const copied = { source: found, startByte: range?.start ?? 0, sizeBytes: sizeHintBytes, content };
-    const { version: part } = await client.uploads.copy(upload, number, copied, () => ({ ...digests, [MADE_BY]: "Copy" }));
+    // Only plain bytes can be shared with a plain part.
+    const { version: part } =
+      key === undefined && sourceKey === undefined
+        ? await client.uploads.copy(upload, number, copied, written)
+        : await client.uploads.put(upload, number, stored.body, { sizeHintBytes, hasEtag: true, headers: written });
     const result = {
       LastModified: new Date(call.nowMs).toISOString(),
       ETag: `"${etagOf(part)}"`,
-      ...checksumElements(part.headers),
+      ...checksumElements(digests),
     };
     return { headers: { ...headers, ...label }, body: xml("CopyPartResult", result) };
   });
-}
-
-/** Passes the bytes of a part through. When `content` has ended, `digests` has the part's ETag and checksum as headers. */
-function hashedPart(
-  body: AsyncIterable<Uint8Array>,
-  sizeBytes: number,
-  algorithm: Algorithm,
-): { readonly content: AsyncIterable<Uint8Array>; readonly digests: Readonly<Record<string, string>> } {
-  const digests: Record<string, string> = {};
-  async function* content(): AsyncGenerator<Uint8Array, undefined> {
-    const checksum = await checksumStream(algorithm);
-    const md5 = bodyHash(["md5"], sizeBytes);
-    try {
-      for await (const piece of hashInTransit(body, checksum)) {
-        await md5.update(piece);
-        yield piece;
-      }
-    } finally {
-      digests.etag = Buffer.concat(await md5.digests()).toString("hex");
-      digests[headerOf(algorithm)] = Buffer.from(checksum.digest()).toString("base64");
-    }
-  }
-  return { content: content(), digests };
 }
 
 /** Undefined: the whole object. @throws S3Error InvalidArgument, InvalidRange */
@@ -204,7 +211,9 @@ export async function abortMultipartUpload(call: Call): Promise<S3Response> {
 export async function listParts(call: Call): Promise<S3Response> {
   const { request, client } = call;
   return await inUpload(call, async (upload) => {
-    const { headers, writtenAtMs } = await client.uploads.attributes(upload);
+    const begun = await client.uploads.attributes(upload);
+    const { headers, writtenAtMs } = begun;
+    const key = keyForChecksums(call, begun);
     const limit = limitIn(call, "max-parts");
     const after = request.query.get("part-number-marker") ? limitIn(call, "part-number-marker", PARTS_MAX) : 0;
     const { numbers, more, incomplete } = await client.uploads.numbers(upload, after, limit);
@@ -230,7 +239,7 @@ export async function listParts(call: Call): Promise<S3Response> {
           LastModified: new Date(version.writtenAtMs).toISOString(),
           ETag: `"${etagOf(version)}"`,
           Size: version.sizeBytes,
-          ...checksumElements(version.headers),
+          ...checksumElements(withKnownChecksums(version, key).headers),
         })),
       }),
     };

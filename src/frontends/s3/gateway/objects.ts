@@ -18,6 +18,7 @@ import { sourceOf } from "../webhooks/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, checkSizeCondition, conditionally } from "./conditions.ts";
+import { newObjectKey, openedVersion, storedForm } from "./customer-keys.ts";
 import { expirationHeaders } from "./expiration.ts";
 import { lockOf } from "./locks.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
@@ -57,14 +58,14 @@ export async function putObject(call: Call): Promise<S3Response> {
 
   try {
     const body = await write.withinQuota(payload.body, payload.sizeBytes);
-    const done = await storeBody(call, upload, body);
+    const { done, etag } = await storeBody(call, upload, body);
     call.sources?.add(done.random, sourceOf(call));
     await write.confirm(done);
-    const { md5, checksums } = payload.summary();
+    const { checksums } = payload.summary();
     const expiration = await expirationHeaders(call, { sizeBytes: done.sizeBytes, headers });
     return {
       headers: {
-        etag: `"${md5}"`,
+        etag: `"${etag}"`,
         ...checksumHeaders(checksums),
         ...call.kmsLabel,
         ...expiration,
@@ -122,12 +123,18 @@ function addDefaultChecksum(upload: ObjectUpload): void {
 }
 
 /** Reads and verifies the body, and stores it as a new version if the conditions of the request hold. */
-function storeBody(call: Call, upload: ObjectUpload, body: Payload["body"]): Promise<PutResult> {
+async function storeBody(call: Call, upload: ObjectUpload, plain: Payload["body"]): Promise<{ done: PutResult; etag: string }> {
   const { client, by } = call;
   const { path, payload, attributes } = upload;
   const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true };
-  const headers = () => storedHeaders(upload, payload.summary());
-  return conditionally(call, path, (condition) => client.put(path, body, { ...attributes, ...condition, ...size, by, headers }));
+  const key = newObjectKey(call);
+  const { body, sealed } = storedForm(plain, key);
+  const headers = () => sealed(storedHeaders(upload, payload.summary()));
+  const done = await conditionally(call, path, (condition) =>
+    client.put(path, body, { ...attributes, ...condition, ...size, by, headers }),
+  );
+  const { md5 } = payload.summary();
+  return { done, etag: key?.keyedEtag(md5) ?? md5 };
 }
 
 /** The answer that an earlier attempt of this request got or would have got. Undefined if none has stored the object. */
@@ -139,7 +146,11 @@ async function answerOfEarlierAttempt(
 ): Promise<S3Response | undefined> {
   const made = (await recentVersions(call, path)).find((version) => version.headers[UPLOAD] === invocation);
   if (made === undefined) return undefined;
-  const described = { ...checksumHeaders(made.headers), ...call.kmsLabel, ...(await expirationHeaders(call, made)) };
+  const described = {
+    ...checksumHeaders(openedVersion(call, made).headers),
+    ...call.kmsLabel,
+    ...(await expirationHeaders(call, made)),
+  };
   return { headers: { etag: `"${etagOf(made)}"`, ...described, ...writtenHeaders(periods, storedId(made)) } };
 }
 

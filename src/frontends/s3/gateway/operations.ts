@@ -9,6 +9,7 @@ import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { ACTIONS, type Action } from "../../iam/policy/actions.ts";
 import { GRANT_HEADERS, withAclOfGrants } from "../../s3-protocol/canned-acl.ts";
 import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../../s3-protocol/checksums.ts";
+import { CUSTOMER_KEY_HEADERS, SOURCE_KEY_HEADERS } from "../../s3-protocol/customer-key.ts";
 import { invalidUri, type S3Request } from "../../s3-protocol/request.ts";
 import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import {
@@ -102,11 +103,11 @@ const LISTING = ["prefix", "delimiter", "encoding-type"];
 const OBJECT_LISTING = [...LISTING, "max-keys", "metadata"];
 const CONTENT = ["cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires"];
 const ACL_HEADERS = ["x-amz-acl", ...GRANT_HEADERS];
-const CUSTOMER_KEY = ["algorithm", "key", "key-md5"].map((name) => `${ENCRYPTION}-customer-${name}`);
 const NEW_OBJECT = [
   ...CONTENT,
   ...Object.values(LOCK),
   ...ENCRYPTION_HEADERS,
+  ...CUSTOMER_KEY_HEADERS,
   ...ACL_HEADERS,
   "x-amz-checksum-algorithm",
   "x-amz-meta-",
@@ -116,13 +117,12 @@ const NEW_OBJECT = [
 ];
 const WRITE_CONDITIONS = ["if-match", "if-none-match"];
 const READ_CONDITIONS = [...WRITE_CONDITIONS, "if-modified-since", "if-unmodified-since"];
-const SOURCE = ["x-amz-copy-source", ...READ_CONDITIONS.map((name) => `x-amz-copy-source-${name}`)];
+const SOURCE = ["x-amz-copy-source", ...READ_CONDITIONS.map((name) => `x-amz-copy-source-${name}`), ...SOURCE_KEY_HEADERS];
 const READ = {
   handler: getObject,
   showsEncryption: true,
   query: [...VERSION, "partNumber", ...CONTENT.map((name) => `response-${name}`)],
-  headers: [...READ_CONDITIONS, "range", "if-range", "x-amz-checksum-mode"],
-  unimplemented: CUSTOMER_KEY,
+  headers: [...READ_CONDITIONS, "range", "if-range", "x-amz-checksum-mode", ...CUSTOMER_KEY_HEADERS],
 } as const;
 const TAG = "Tag*(Key Value)";
 const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
@@ -305,8 +305,13 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     route: "GET /bucket/key?attributes",
     handler: getObjectAttributes,
     query: VERSION,
-    headers: [...READ_CONDITIONS, "x-amz-object-attributes", "x-amz-max-parts", "x-amz-part-number-marker"],
-    unimplemented: CUSTOMER_KEY,
+    headers: [
+      ...READ_CONDITIONS,
+      "x-amz-object-attributes",
+      "x-amz-max-parts",
+      "x-amz-part-number-marker",
+      ...CUSTOMER_KEY_HEADERS,
+    ],
   },
   GetObjectAcl: { route: "GET /bucket/key?acl", handler: getObjectAcl, query: VERSION },
   PutObjectAcl: { route: "PUT /bucket/key?acl", handler: putObjectAcl, query: VERSION, ...ACL },
@@ -341,29 +346,34 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     action: "PutObject",
     handler: uploadPart,
     query: ["partNumber"],
-    headers: [...CHECKSUM_HEADERS, ENCRYPTION],
-    unimplemented: CUSTOMER_KEY,
+    headers: [...CHECKSUM_HEADERS, ENCRYPTION, ...CUSTOMER_KEY_HEADERS],
   },
   UploadPartCopy: {
     route: "PUT /bucket/key?uploadId from",
     action: "PutObject",
     handler: uploadPartCopy,
     query: ["partNumber"],
-    headers: [...SOURCE, "x-amz-copy-source-range", ENCRYPTION],
-    unimplemented: [...CUSTOMER_KEY, ...CUSTOMER_KEY.map((name) => name.replace("x-amz-", "x-amz-copy-source-"))],
+    headers: [...SOURCE, "x-amz-copy-source-range", ENCRYPTION, ...CUSTOMER_KEY_HEADERS],
   },
   ListParts: {
     route: "GET /bucket/key?uploadId",
     action: "ListMultipartUploadParts",
     handler: listParts,
     query: ["max-parts", "part-number-marker"],
-    unimplemented: CUSTOMER_KEY,
+    headers: CUSTOMER_KEY_HEADERS,
   },
   CompleteMultipartUpload: {
     route: "POST /bucket/key?uploadId",
     action: "PutObject",
     handler: completeMultipartUpload,
-    headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size", ...ENCRYPTION_HEADERS],
+    headers: [
+      ...WRITE_CONDITIONS,
+      ...CHECKSUM_HEADERS,
+      "x-amz-checksum-type",
+      "x-amz-mp-object-size",
+      ...ENCRYPTION_HEADERS,
+      ...CUSTOMER_KEY_HEADERS,
+    ],
     // Some clients send each part as ListParts returned it. LastModified is ignored, because the ETag identifies the part.
     xml: xmlShape(`CompleteMultipartUpload(Part*(PartNumber ETag Size LastModified ${CHECKSUM_ELEMENTS.join(" ")}))`),
   },

@@ -6,13 +6,18 @@ import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { DOWNLOAD_PIECE_BYTES } from "../../../core/limits.ts";
 import { isInline } from "../../../core/register/head.ts";
+import { isSealed } from "../../../core/register/sealed.ts";
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/attributes.ts";
+import { customerKeyHeaders } from "../../s3-protocol/customer-key.ts";
 import { partChecksums } from "../../s3-protocol/part-checksums.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
+import { withoutChecksums } from "../../s3-protocol/sealed-content.ts";
+import { SEAL_ID, STORED, sealDocumentOf, sealIdOf } from "../../s3-protocol/stored-bytes.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
+import { decrypted, requireKeyOf } from "./customer-keys.ts";
 import { expirationHeaders } from "./expiration.ts";
 import { largeInlineBody } from "./inline-body.ts";
 import { versionHeaders } from "./versioning.ts";
@@ -55,15 +60,20 @@ export async function getObject(call: Call): Promise<S3Response> {
   if (part !== undefined && wanted !== undefined)
     throw new S3Error("InvalidRequest", "A request has a Range or a partNumber, not both.");
   try {
-    const [settings, found] = await Promise.all([
+    const [settings, stored] = await Promise.all([
       call.buckets.settings(target.bucket),
       openVersion(call, target, consistency(call)),
     ]);
+    const form = storedFormAsked(call);
+    if (form === "seal") return { headers: { "content-type": "application/json" }, body: sealDocumentOf(stored.version) };
+    const isAsStored = form === "content" && isSealed(stored.version);
+    const found = isAsStored ? asStored(stored) : decrypted(stored, requireKeyOf(call, stored.version));
     const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
-    const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
+    const seal = isAsStored && { ...customerKeyHeaders(undefined), [SEAL_ID]: sealIdOf(sealDocumentOf(stored.version)) };
+    const headers = { ...answer.headers, ...expiration, ...seal, ...versionHeaders(periods, found.version) };
     const body = typeof answer.body === "object" ? { body: await withFirstPieceRead(answer.body) } : undefined;
     const how = call.request.method === "HEAD" ? "Head" : "Get";
     const read = {
@@ -71,7 +81,7 @@ export async function getObject(call: Call): Promise<S3Response> {
       how,
       path: nameOf(target),
       versionId: target.versionId,
-      stored: found.version,
+      stored: stored.version,
       by: call.by,
       atMs: call.nowMs,
       range: header(call, "range"),
@@ -84,6 +94,16 @@ export async function getObject(call: Call): Promise<S3Response> {
     if (codeOf(error) === "NOT_FOUND" && target.atMs === undefined) throw await missing(call, target);
     throw error;
   }
+}
+
+/** Only a signed request without a key can ask for what is stored (stored-bytes.ts). Any other one is an ordinary read. */
+function storedFormAsked({ request, signer, customerKey }: Call): string | undefined {
+  return signer === undefined || customerKey !== undefined ? undefined : request.query.get(STORED);
+}
+
+function asStored(found: FoundFile): FoundFile {
+  const { version } = found;
+  return { ...found.asStored(), version: { ...version, headers: withoutChecksums(version.headers) } };
 }
 
 /** Reads the first piece before the status is sent, so that a failure becomes an error response instead of a truncated 200. */

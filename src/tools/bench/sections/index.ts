@@ -2,6 +2,7 @@ import type { Section } from "../section.ts";
 import { capacity } from "./capacity.ts";
 import { cluster } from "./cluster.ts";
 import { container } from "./container.ts";
+import { customerKeys } from "./customer-keys.ts";
 import { hdd, ssd } from "./disks.ts";
 import { erasure } from "./erasure.ts";
 import { failover } from "./failover.ts";
@@ -47,5 +48,6 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     switch: switchOver,
     capacity,
     threads,
+    "customer-keys": customerKeys,
   }),
 );

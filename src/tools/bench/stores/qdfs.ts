@@ -52,11 +52,16 @@ export async function startOneServer(
   setup: Setup,
   flags: readonly string[],
   port = 0,
+  caBundle?: string,
 ): Promise<Cluster<S3Client> & RestartableStore> {
   const [address, page] = [await freeAddress(), await freeAddress()];
   const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
   const server = new Daemon(setup, "server", args, ROOT_KEY);
-  return { client: await openS3(address), pids: () => withDescendants(server.pid), crashAndStart: () => server.restart() };
+  return {
+    client: await openS3(address, caBundle),
+    pids: () => withDescendants(server.pid),
+    crashAndStart: () => server.restart(),
+  };
 }
 
 export interface CodedCluster extends Cluster<S3Client> {

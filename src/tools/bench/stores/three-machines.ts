@@ -73,7 +73,7 @@ export async function startMachines(network: NamespaceNetwork, setup: Setup, sto
 }
 
 /** Writes a self-signed certificate in the layout of `--certs-dir`, and returns its file. */
-function makeCertificate(directory: string, ips: readonly string[]): string {
+export function makeCertificate(directory: string, ips: readonly string[]): string {
   const file = join(directory, "public.crt");
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", join(directory, "private.key")];
   const names = ["-subj", "/CN=bench", "-addext", `subjectAltName=${ips.map((ip) => `IP:${ip}`).join(",")}`];

@@ -1,0 +1,208 @@
+/** Objects with a client's key (SSE-C) in commands, mounts, backups and mirrors, and in the programs of 0.9.0. */
+
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Exit } from "../../../src/core/base/errors.ts";
+import { MIB } from "../../../src/core/limits.ts";
+import { connect } from "../../../src/library.ts";
+import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { runCommand } from "../../../src/tools/run-command.ts";
+import { canMount, TestMount } from "../../frontends/mount/harness.ts";
+import { ask, copyOf, KEY_A, KEY_B, uploadInParts, withKey } from "../../support/customer-keys.ts";
+import { builtBinary, bytesOf, fails, startCluster, textOf, until } from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
+import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
+import { launch } from "../../support/qdfs-server.ts";
+import { S3Caller } from "../../support/s3-caller.ts";
+import { S3Gateway } from "../../support/s3-gateway.ts";
+import { spawnServer } from "../../support/spawn-server.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
+
+const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };
+const [A, B] = [withKey(KEY_A), withKey(KEY_B)];
+const SMALL = Buffer.from("a secret of the client");
+const PARTS = [bytesOf(5 * MIB, 1), bytesOf(99, 2)];
+const newDir = temporaryDirs();
+
+const gatewayOf = (cluster: LocalCluster) => S3Gateway.start(cluster, {}, ["--trusted-proxy", "127.0.0.1"]);
+
+async function expectReadable(gateway: S3Gateway, key = A): Promise<void> {
+  expect((await ask(gateway, "GET", "/data/small", key)).bytes).toEqual(SMALL);
+  expect((await ask(gateway, "GET", "/data/large", A)).bytes.equals(Buffer.concat(PARTS))).toBe(true);
+}
+
+describe.if(LONG)("objects with a client's key", () => {
+  let cluster: LocalCluster;
+  let gateway: S3Gateway;
+  const setKey = (from: Buffer, to: Buffer) =>
+    ask(gateway, "PUT", "/data/small", { ...copyOf("/data/small", from), ...withKey(to) });
+
+  beforeAll(async () => {
+    cluster = await startCluster();
+    await cluster.ok(["upgrade-store"]);
+    gateway = await gatewayOf(cluster);
+    await ask(gateway, "PUT", "/data");
+    await ask(gateway, "PUT", "/data/small", A, SMALL);
+    await uploadInParts(gateway, "/data/large", PARTS, {});
+    await ask(gateway, "PUT", "/data/plain", {}, "plain");
+  });
+  afterAll(async () => {
+    await gateway?.[Symbol.asyncDispose]();
+    await cluster?.stop();
+  });
+
+  test.each([[[]], [["--grpc"]]])("commands with %j say why they cannot read them, and do the rest", async (flags) => {
+    const { stdout, stderr } = await fails(cluster, Exit.DENIED, ["cat", ...flags, "/data/small", "/data/large", "/data/plain"]);
+    expect(String(stdout)).toBe("plain");
+    for (const name of ["small", "large"]) expect(stderr).toMatch(new RegExp(`${name} is encrypted .*SSE-C`));
+    const local = join(newDir(), "copy");
+    expect((await fails(cluster, Exit.DENIED, ["get", "-r", ...flags, "/data", local])).stderr).toMatch(/large.*SSE-C/);
+    expect(readdirSync(local)).toEqual(["plain"]);
+  });
+
+  test("the library refuses them, and no link is made for them", async () => {
+    const client = await connect({ addresses: [cluster.address], cacheDir: null });
+    await expect(client.get("/data/small").finally(() => client.close())).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+    const { endpoint, accessKey, secretKey } = gateway.ready;
+    const env = { ...cluster.env, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_ENDPOINT_URL: endpoint };
+    expect((await runCommand(builtBinary(), ["share", "/data/small"], { env })).stderr).toContain("SSE-C");
+  });
+
+  test("the marker of a directory with a key stops neither a download nor a sync", async () => {
+    await ask(gateway, "PUT", "/marked");
+    await ask(gateway, "PUT", "/marked/folder/", A);
+    await ask(gateway, "PUT", "/marked/folder/plain", {}, "plain");
+    await cluster.ok(["get", "-r", "--grpc", "/marked/folder", join(newDir(), "copy")]);
+    for (const _ of [1, 2]) await cluster.ok(["sync", "qdfs:/marked/folder", "qdfs:/unmarked/folder"]);
+    const { outcome, headers } = await ask(gateway, "GET", "/unmarked/folder/", { "x-amz-checksum-mode": "ENABLED" });
+    expect([outcome, headers.get("x-amz-checksum-crc64nvme")]).toEqual(["200", null]);
+  });
+
+  test("sync and diff name them, and cp and mv keep their keys", async () => {
+    expect((await fails(cluster, Exit.DENIED, ["sync", "qdfs:/data", "qdfs:/synced"])).stderr).toMatch(/small.*SSE-C/);
+    expect(await cluster.rows(["ls", "/synced"])).toMatchObject([{ path: "/synced/plain" }]);
+    expect((await cluster.run(["diff", "/data/small", "/data/plain"])).stderr).toContain("SSE-C");
+    await cluster.ok(["cp", "-r", "/data", "/copied"]);
+    await cluster.ok(["mv", "/copied/small", "/copied/moved"]);
+    expect((await ask(gateway, "GET", "/copied/moved", A)).bytes).toEqual(SMALL);
+  });
+
+  test.if(canMount)("a mount refuses to open them, and renames and deletes them", async () => {
+    await cluster.ok(["cp", "-r", "/data", "/mounted"]);
+    await using mount = await TestMount.start(cluster, "/mounted");
+    const at = (name: string) => join(mount.path, name);
+    for (const name of ["small", "large"]) {
+      expect(() => readFileSync(at(name))).toThrow("EACCES");
+      expect(() => writeFileSync(at(name), "x", { flag: "a" })).toThrow("EACCES");
+    }
+    expect(mount.log).toContain("SSE-C");
+    renameSync(at("small"), at("plain"));
+    rmSync(at("large"));
+    expect(readdirSync(mount.path)).toEqual(["plain"]);
+    expect((await ask(gateway, "GET", "/mounted/plain", A)).bytes).toEqual(SMALL);
+  });
+
+  test("the client and the gateway of 0.9.0 are refused with a reason, and keep all other objects", async () => {
+    const old = releaseOf(RELEASE_0_9_0.commit);
+    const run = (...args: string[]) => runCommand(old, args, { env: cluster.env });
+    for (const path of ["/data/small", "/data/large"])
+      for (const args of [
+        ["cat", path],
+        ["cat", "--grpc", path],
+        ["cat", "--consistency", "eventual", path],
+        ["cp", path, "/data/bad"],
+      ]) {
+        const { exit, stdout, stderr } = await run(...args);
+        expect([exit, stdout.length, stderr]).toEqual([Exit.DENIED, 0, expect.stringContaining("SSE-C")]);
+      }
+    const local = join(newDir(), "copy");
+    expect([(await run("get", "-r", "/data", local)).exit, readdirSync(local)]).toEqual([Exit.DENIED, ["plain"]]);
+
+    await using older = await S3Gateway.start({ binary: old, env: cluster.env });
+    const upload = `/data/open?uploadId=${(await ask(gateway, "POST", "/data/open?uploads", A)).xml.textOf("UploadId")}`;
+    for (const { outcome, xml } of [
+      await ask(older, "GET", "/data/small"),
+      await ask(older, "GET", "/data/large", { range: "bytes=0-9" }),
+      await ask(older, "PUT", "/data/bad", { ...copyOf("/data/small"), "x-amz-metadata-directive": "REPLACE" }),
+      await ask(older, "PUT", `${upload}&partNumber=1`, {}, "plain"),
+    ])
+      expect([outcome, xml.textOf("Message")]).toEqual(["403 AccessDenied", expect.stringContaining("SSE-C")]);
+    expect(String((await ask(older, "GET", "/data/plain")).bytes)).toBe("plain");
+  });
+
+  test("a backup carries them, but not into 0.9.0 or a store that is not upgraded", async () => {
+    const [target, key] = [join(newDir(), "backup"), ["--backup-key", join(newDir(), "key")]];
+    await cluster.ok(["backup", "--to", target, "--init", ...key]);
+    const restore = ["restore-backup", "--from", target, ...key];
+    await using other = await startCluster(ONE_NODE);
+    const byOld = await runCommand(releaseOf(RELEASE_0_9_0.commit), restore, { env: other.env });
+    expect([byOld.exit === Exit.DONE, await other.rows(["ls", "/"])]).toEqual([false, []]);
+    const extracted = await runCommand("python3", [join(target, "read.py"), target, newDir(), ...key, "--path", "/data"]);
+    expect([extracted.exit, extracted.stderr]).toEqual([1, expect.stringMatching(/small.*SSE-C/)]);
+
+    expect((await fails(other, Exit.DENIED, restore)).stderr).toMatch(/\/data\/small: .*SSE-C.*qdfs upgrade-store/);
+    expect(await textOf(other, "/data/plain")).toBe("plain");
+    await other.ok(["upgrade-store"]);
+    await other.ok(restore);
+    await using restored = await gatewayOf(other);
+    await expectReadable(restored);
+
+    await setKey(KEY_A, KEY_B);
+    await cluster.ok(["backup", "--to", target, ...key]);
+    await setKey(KEY_B, KEY_A);
+    expect((await other.run(restore)).stderr).toMatch(/\/data\/small: .*differs from the backup/);
+    await other.ok([...restore, "--overwrite"]);
+    await expectReadable(restored, B);
+  });
+
+  test("a mirror carries them once its store is upgraded, and follows a change of the key", async () => {
+    await using other = await startCluster(ONE_NODE);
+    const { endpoint, accessKey, secretKey } = gateway.ready;
+    const env = { ...other.env, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
+    await using _ = spawnServer([builtBinary(), "mirror", `${endpoint}/data`], { env });
+    const status = () => other.run(["mirror", "status", "data"]);
+    await until(
+      async () => /small.*SSE-C.*qdfs upgrade-store/.test(String((await status()).stdout)),
+      "the status names the object",
+    );
+    expect(await other.rows(["mirror", "status", "data"])).toMatchObject([{ failedCount: 2 }]);
+    const verify = () => runCommand(builtBinary(), ["mirror", "verify", "data"], { env });
+    expect((await verify()).exit).toBe(Exit.VIOLATION);
+    expect(await textOf(other, "/data/plain")).toBe("plain");
+    await other.ok(["upgrade-store"]);
+    await until(async () => (await other.rows(["mirror", "status", "data"]))[0].failedCount === 0, "the mirror has tried again");
+    expect((await verify()).exit).toBe(Exit.DONE);
+    await using copy = await gatewayOf(other);
+    await expectReadable(copy);
+    await setKey(KEY_A, KEY_B);
+    await until(async () => (await ask(copy, "HEAD", "/data/small", B)).outcome === "200", "the copy has the new key");
+    await expectReadable(copy, B);
+    await setKey(KEY_B, KEY_A);
+  });
+});
+
+test.if(LONG)(
+  "the page cache, shared memory and direct shards carry only encrypted bytes, and readers get plain ones",
+  async () => {
+    const content = Buffer.from("a secret of the client ".repeat(600_000));
+    const roundTrip = async (caller: S3Caller, directory: string): Promise<void> => {
+      await ask(caller, "PUT", "/data");
+      expect((await ask(caller, "PUT", "/data/large", A, content)).outcome).toBe("200");
+      for (const _ of [1, 2]) expect((await ask(caller, "GET", "/data/large", A)).bytes.equals(content)).toBe(true);
+      const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+      const disk = Buffer.concat(files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))));
+      expect([disk.length > content.length, disk.includes(SMALL)]).toEqual([true, false]);
+    };
+    const root = newDir();
+    await using server = await launch(root, ["--trusted-proxy", "127.0.0.1"]);
+    await server.ready;
+    await roundTrip(new S3Caller(server), root);
+
+    await using cluster = await startCluster();
+    await cluster.ok(["upgrade-store"]);
+    await cluster.ok(["storage", "set", "2+1", "--direct-shards", "--accept-risk"]);
+    await using gateway = await gatewayOf(cluster);
+    await roundTrip(gateway, cluster.dir);
+  },
+);
