@@ -29,6 +29,7 @@ import {
 } from "../../core/base/errors.ts";
 import { PATH_BYTES_MAX, QUORUM_TIMEOUT_MS, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
+import { isSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import type { Node } from "./node.ts";
@@ -153,6 +154,9 @@ function classifyConflict(node: Node, file: OpenFile, newest: FoundEntry | undef
   if (newest !== undefined && newest.type !== "file") return { kind: "conflict-file" };
   const { edit } = file;
   const base = baseOf(newest);
+  // Nothing can be added to content that the mount cannot read.
+  if (base !== undefined && isSealed(base.version) && (edit.kind === "appended" || edit.kind === "in place"))
+    return { kind: "conflict-file" };
   switch (edit.kind) {
     case "in place":
       return base === undefined ? { kind: "conflict-file" } : { kind: "merge", base };

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
@@ -101,6 +102,19 @@ describe.if(LONG)("objects with a client's key", () => {
     rmSync(at("large"));
     expect(readdirSync(mount.path)).toEqual(["plain"]);
     expect((await ask(gateway, "GET", "/mounted/plain", A)).bytes).toEqual(SMALL);
+  });
+
+  test.if(canMount)("an append goes into a conflict file if such an object has taken the name meanwhile", async () => {
+    await ask(gateway, "PUT", "/raced");
+    await ask(gateway, "PUT", "/raced/log", {}, "one ");
+    await using mount = await TestMount.start(cluster, "/raced");
+    const file = await open(join(mount.path, "log"), "a");
+    await ask(gateway, "PUT", "/raced/log", A, SMALL);
+    await file.write("two");
+    await expect(file.sync()).rejects.toThrow("ESTALE");
+    await file.close().catch(() => {});
+    const [aside] = (await cluster.rows(["ls", "/raced"])).filter(({ path }) => path !== "/raced/log");
+    expect([await textOf(cluster, aside.path), (await ask(gateway, "GET", "/raced/log", A)).bytes]).toEqual(["one two", SMALL]);
   });
 
   test("the client and the gateway of 0.9.0 are refused with a reason, and keep all other objects", async () => {

@@ -132,6 +132,15 @@ test("a bucket that blocks SSE-C refuses writes with a key, and still serves wha
   expect(await outcome("PUT", "/blocked/b", A)).toBe("200");
 });
 
+test("a bucket policy can demand a key", async () => {
+  const Condition = { Null: { [`s3:${CUSTOMER}algorithm`]: "true" } };
+  const Statement = [{ Effect: "Deny", Principal: "*", Action: "s3:PutObject", Resource: "arn:aws:s3:::demanding/*", Condition }];
+  await send("PUT", "/demanding");
+  await send("PUT", "/demanding?policy", {}, JSON.stringify({ Version: "2012-10-17", Statement }));
+  expect([await outcome("PUT", "/demanding/a"), await outcome("PUT", "/demanding/a", A)]).toEqual(["403 AccessDenied", "200"]);
+  expect((await uploadInParts(caller, "/demanding/b", [SECRET], {})).outcome).toBe("200");
+});
+
 test("parts need the upload's key, and completion needs it only for checksums", async () => {
   const chosen = await uploadInParts(caller, "/data/chosen", [SECRET], { "x-amz-checksum-algorithm": "CRC32" });
   const part = `${chosen.upload}&partNumber=2`;
