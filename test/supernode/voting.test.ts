@@ -124,6 +124,15 @@ describe("joining", () => {
     await cluster.start(joiner, { join: ["s1:1"], isEncrypted: true });
   });
 
+  test("SuperNodes that were encrypted later refuse unencrypted ones, too", async () => {
+    const cluster = await MembersCluster.of(3);
+    for (const member of cluster.members) cluster.kill(member);
+    await Promise.all(cluster.members.map((member) => cluster.start(member, { isEncrypted: true })));
+    cluster.leader();
+    cluster.runtime.advance(5_000);
+    expect(await refusal(cluster.start(cluster.addMember(), { join: ["s1:1", "s2:1", "s3:1"] }))).toContain("--encrypt");
+  });
+
   test("an empty directory at the address of a member takes its place, under a new name", async () => {
     const cluster = await MembersCluster.of(3);
     const [first, , third] = cluster.members;

@@ -2903,6 +2903,8 @@ export interface VoteReply {
   readonly alarms?: readonly string[];
   /** nobody has used it for a while (P71) */
   readonly wantsRest?: boolean;
+  /** its data directory is encrypted */
+  readonly encrypted?: boolean;
 }
 
 /** Asks the leader for its map, once a majority has confirmed that it still leads (P25). */

@@ -236,13 +236,17 @@ export class Members {
     return withNextVoters(this.#withLevels(newAddresses?.applyTo(map) ?? map), peers.isUp);
   }
 
-  /** Returns the map with the format and store levels that each member's executable currently supports (P45). */
+  /**
+   * Returns the map with the format and store levels that each member's executable currently supports (P45).
+   * It also notes the members that `qdfs encrypt` has converted.
+   */
   #withLevels(map: ClusterMap): ClusterMap {
-    const { peers } = this.#parts;
+    const { peers, isEncrypted } = this.#parts;
     const { members = [] } = map;
     const known = members.map((member) => {
-      const own = { format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
-      const { format, storeLevel } = member.number === peers.number ? own : (peers.lastReply(member.number) ?? member);
+      const own = { format: FORMAT_LEVEL, storeLevel: STORE_LEVEL, encrypted: isEncrypted };
+      const { format, storeLevel, encrypted } = member.number === peers.number ? own : (peers.lastReply(member.number) ?? member);
+      if (encrypted && !member.encrypted) return { ...member, format, storeLevel, encrypted };
       return format === member.format && storeLevel === member.storeLevel ? member : { ...member, format, storeLevel };
     });
     return known.every((member, at) => member === members[at]) ? map : { ...map, members: known };

@@ -52,6 +52,8 @@ export interface VotingMemberParts {
   readonly known: KnownMap;
   readonly peers: Peers;
   readonly records: SharedRecords;
+  /** True if this SuperNode's data directory is encrypted. */
+  readonly isEncrypted?: boolean | undefined;
   readonly sign: (map: ClusterMap) => ClusterMap;
   /** Asks all DataNodes for a newer map, and adopts it. Never rejects with QdfsError. */
   readonly askDataNodes: () => Promise<void>;
@@ -233,6 +235,7 @@ export class VotingMember {
       promised: this.#voter.promised,
       ...maps,
       ...program,
+      ...(this.#parts.isEncrypted && { encrypted: true }),
       alarms: alarms(),
       wantsRest: runtime.rest?.isUnused === true,
     };

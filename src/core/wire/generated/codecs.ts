@@ -5321,7 +5321,7 @@ function writeLeadRequest(w: DirectWriter, m: Message): void {
   if (m.restMs != null) w.uint32(160).uint32(m.restMs);
 }
 function readVoteReply(r: StrictReader, outer: number): Message {
-  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [], wantsRest: false };
+  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [], wantsRest: false, encrypted: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5338,6 +5338,7 @@ function readVoteReply(r: StrictReader, outer: number): Message {
       case 90: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       case 98: m.alarms.push(r.string()); break;
       case 160: m.wantsRest = r.bool(); break;
+      case 184: m.encrypted = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5359,6 +5360,7 @@ function writeVoteReply(w: DirectWriter, m: Message): void {
   if (m.lastSeen != null) { w.uint32(90).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
   if (m.alarms != null) for (const value of m.alarms) w.uint32(98).string(value);
   if (m.wantsRest != null) w.uint32(160).bool(m.wantsRest);
+  if (m.encrypted != null) w.uint32(184).bool(m.encrypted);
 }
 function readConfirmRequest(r: StrictReader, outer: number): Message {
   const m: Message = { mapGeneration: 0, mapVersion: 0 };
