@@ -206,7 +206,7 @@ export interface DiskState {
   readonly purgedThroughMs?: number | undefined;
   /** The free space of the last days (core/cluster/capacity/forecast.ts). */
   readonly spaceSamples?: string | undefined;
-  /** The puts that were under way when the last chunk was stored (datanode/garbage/unfinished-puts.ts). */
+  /** The puts that were under way when the last chunk was stored (datanode/garbage/chunks/unfinished-puts.ts). */
   readonly unfinishedPuts?: string | undefined;
   /** Above 0 while an automatic restore is not confirmed: when the newest restored file was written, Unix epoch (P39). */
   readonly restoredAsOfMs?: number | undefined;

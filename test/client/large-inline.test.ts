@@ -17,7 +17,7 @@ import {
 } from "../../src/core/limits.ts";
 import { isInline } from "../../src/core/register/head.ts";
 import { checkReinstate } from "../../src/datanode/check-request.ts";
-import { CandidateList } from "../../src/datanode/garbage/candidate-list.ts";
+import { CandidateList } from "../../src/datanode/garbage/auto-purge/candidate-list.ts";
 import { FileOperations } from "../../src/frontends/files-service/operations.ts";
 import { largeInlineBody } from "../../src/frontends/s3/gateway/inline-body.ts";
 import { RequestMemory } from "../../src/frontends/s3/request-memory.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { CATCH_UP_BATCH, LEFT_PARTITION_MS } from "../../src/core/limits.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
-import { TombstoneCollector } from "../../src/datanode/garbage/tombstone-collector.ts";
+import { TombstoneCollector } from "../../src/datanode/garbage/expiry/tombstone-collector.ts";
 import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-sweep.ts";
 import { NODE_MAP } from "../adapters/conformance/node-writes.ts";
 

@@ -1,4 +1,4 @@
-/** Leads all DataNodes through the steps of a purge (datanode/garbage/purge.ts), and adds up what they report. */
+/** Leads all DataNodes through the steps of a purge (datanode/garbage/expiry/purge.ts), and adds up what they report. */
 
 import { ADMINS, requireRole } from "../../core/access/table.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";

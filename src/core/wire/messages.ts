@@ -3042,7 +3042,7 @@ export interface RepairReply {
   readonly since: number;
 }
 
-/** All DataNodes finish a step before any begins the next (src/datanode/garbage/purge.ts). */
+/** All DataNodes finish a step before any begins the next (src/datanode/garbage/expiry/purge.ts). */
 export const PurgeStep = {
   BEGIN: 0,
   HEADS: 1,

@@ -4,7 +4,7 @@ import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { observedHeadline } from "../../../src/core/doctor/headline.ts";
-import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
+import { OwnerSearch } from "../../../src/datanode/garbage/chunks/owner-search.ts";
 import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";

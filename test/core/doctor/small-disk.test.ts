@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { roomHints, storageFindings } from "../../../src/core/doctor/storage.ts";
 import { trashFindings } from "../../../src/core/doctor/trash.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
-import { spaceOf } from "../../../src/datanode/garbage/low-space.ts";
+import { spaceOf } from "../../../src/datanode/garbage/auto-purge/low-space.ts";
 import { observationsOf } from "./fakes.ts";
 
 test.each([400, 1024, 4096])("a disk of %d MiB gets a warning only if automatic purging cannot keep its room", (mib) => {

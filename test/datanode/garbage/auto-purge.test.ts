@@ -8,7 +8,7 @@ import { bucketName } from "../../../src/core/base/register-name.ts";
 import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { partsOfId } from "../../../src/core/wire/extents.ts";
-import * as chunkRelease from "../../../src/datanode/garbage/chunk-release.ts";
+import * as chunkRelease from "../../../src/datanode/garbage/chunks/chunk-release.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 

@@ -3,8 +3,8 @@
 import { expect, mock, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
-import { ChunkCollector } from "../../../src/datanode/garbage/chunk-collector.ts";
-import { StrayCollector } from "../../../src/datanode/garbage/stray-collector.ts";
+import { ChunkCollector } from "../../../src/datanode/garbage/chunks/chunk-collector.ts";
+import { StrayCollector } from "../../../src/datanode/garbage/chunks/stray-collector.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { answerInstead, collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 

@@ -7,7 +7,7 @@ import { headCodec } from "../../../src/core/wire/codec.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import { Rounds } from "../../../src/datanode/coordinator/rounds.ts";
-import { OwnerSearch } from "../../../src/datanode/garbage/owner-search.ts";
+import { OwnerSearch } from "../../../src/datanode/garbage/chunks/owner-search.ts";
 import { answerInstead, collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 
 const THREE = { n: 3, w: 2, r: 2 };

@@ -1,6 +1,6 @@
 /** The list of orphans on a disk that is slow, failing or full. large-stores.test.ts uses it in a cluster. */
 import { afterAll, beforeAll, expect, mock, test } from "bun:test";
-import { ORPHAN_MEMORY, OrphanList, SUSPECTED } from "../../../src/datanode/garbage/orphan-list.ts";
+import { ORPHAN_MEMORY, OrphanList, SUSPECTED } from "../../../src/datanode/garbage/chunks/orphan-list.ts";
 
 const USUAL_MEMORY = { ...ORPHAN_MEMORY };
 const EXAMINED = { ...SUSPECTED, sinceMs: 1, examinedMs: 1 };

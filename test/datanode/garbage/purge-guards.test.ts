@@ -10,10 +10,10 @@ import { headAlone, NO_VERSION } from "../../../src/core/register/head.ts";
 import { PurgeStep } from "../../../src/core/wire/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
-import { NoTrashCollector } from "../../../src/datanode/garbage/no-trash-collector.ts";
-import { Purge } from "../../../src/datanode/garbage/purge.ts";
-import { RecentPuts } from "../../../src/datanode/garbage/recent-puts.ts";
-import { TombstoneCollector } from "../../../src/datanode/garbage/tombstone-collector.ts";
+import { RecentPuts } from "../../../src/datanode/garbage/chunks/recent-puts.ts";
+import { NoTrashCollector } from "../../../src/datanode/garbage/expiry/no-trash-collector.ts";
+import { Purge } from "../../../src/datanode/garbage/expiry/purge.ts";
+import { TombstoneCollector } from "../../../src/datanode/garbage/expiry/tombstone-collector.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { collectingCluster, HOUR_MS, interrupt, newChunk, SMALL, VERSIONED } from "./collecting-cluster.ts";
 

@@ -2,8 +2,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { configurationOf, partitionOf, replicasOf } from "../../../src/core/cluster/map/map.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
-import { DroppedChunks } from "../../../src/datanode/garbage/dropped-chunks.ts";
-import { WriteCredit } from "../../../src/datanode/garbage/write-credit.ts";
+import { DroppedChunks } from "../../../src/datanode/garbage/auto-purge/dropped-chunks.ts";
+import { WriteCredit } from "../../../src/datanode/garbage/auto-purge/write-credit.ts";
 import * as diskUsage from "../../../src/datanode/health/disk-usage.ts";
 import { Replica } from "../../../src/datanode/replica/replica.ts";
 import { collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";

@@ -6,7 +6,7 @@ import { checksumOf, warmUpChecksums } from "../../../src/core/base/checksum.ts"
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
-import { StrayCollector } from "../../../src/datanode/garbage/stray-collector.ts";
+import { StrayCollector } from "../../../src/datanode/garbage/chunks/stray-collector.ts";
 import { Peers } from "../../../src/datanode/membership/peers.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 

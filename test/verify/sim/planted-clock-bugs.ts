@@ -84,7 +84,7 @@ export const CLOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     wrong: "a lifecycle rule expires an object by the clock of its home (P59)",
     edits: [
       {
-        file: "src/datanode/garbage/lifecycle-collector.ts",
+        file: "src/datanode/garbage/expiry/lifecycle-collector.ts",
         find: "head, clusterTime.passedMs",
         replace: "head, () => clusterTime.report().systemMs",
       },

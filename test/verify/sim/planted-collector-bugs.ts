@@ -2,7 +2,7 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
-  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/garbage/tombstone-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/tombstone-collector.ts", "test/datanode/garbage/tombstone-guards.test.ts", [
     ["the trash lasts an hour", "writtenAtMs >= graceMs;", "writtenAtMs >= 0;", "seven days"],
     ["a tombstone is not watched first", "if (watchedMs < watchMs", "if (Infinity < watchMs", "watched"],
     ["a second deletion inherits the watch of the first", "watched?.operationId === operationId ?", "watched ?", "watched"],
@@ -36,10 +36,10 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["a new upload expires with its predecessor", "current?.writtenAtMs !== writtenAtMs", "false", "anew"],
   ]),
-  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/tombstone-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a purge erases a newer tombstone", "|| !isDue(head)", "", "before its tombstone"],
   ]),
-  ...disabledGuards("src/datanode/garbage/tombstone-collector.ts", "test/datanode/clocks.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/tombstone-collector.ts", "test/datanode/clocks.test.ts", [
     [
       "the trash ends by a DataNode's own clock",
       "this.#parts.clusterTime.passedMs(writtenAtMs)",
@@ -47,16 +47,16 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "a year ahead",
     ],
   ]),
-  ...disabledGuards("src/datanode/garbage/orphan-watch.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/orphan-watch.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["orphans are collected at once", "orphan.sinceMs >= this.#ageMs", "orphan.sinceMs >= 0", "outlasts"],
   ]),
-  ...disabledGuards("src/datanode/garbage/orphan-watch.ts", "test/datanode/garbage/large-stores.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/orphan-watch.ts", "test/datanode/garbage/large-stores.test.ts", [
     ["a dropped version inherits the wait of its upload", "?.isWhole !== false", " === undefined", "whole hour"],
   ]),
-  ...disabledGuards("src/datanode/garbage/orphan-list.ts", "test/datanode/garbage/large-stores.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/orphan-list.ts", "test/datanode/garbage/large-stores.test.ts", [
     ["the times of an earlier process are believed", "processId !== this.#processId ||", "", "earlier process"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["a put that outlasts the orphan age fails", "this.watch.forget(row.owner, uploadOf(row));", "", "outlasts"],
     ["chunks are deleted after a mere read", '"settleAnew"', '"settle"', "new ballot"],
     [
@@ -66,43 +66,43 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "committed",
     ],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/auto-purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-collector.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["a question about stripes finishes a put", "if (stripes) return;", "", "asks for its stripes"],
     ["an unfinished put is not recorded", "parts.unfinishedPuts.add(uploadOf(row))", "{}", "restarts twice"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-release.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["replaced chunks go at once", 'reason !== "replaced"', "true", "a sweep leaves"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-release.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["discarded chunks go at once", "0 : DISCARDED_MS", "0 : 0", "discarded"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["a release takes the chunks of other owners", "fileOf(row.owner) === path &&", "", "another file"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/auto-purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-release.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["a large download gets no more time", "(1_000 * sizeBytes)", "(0 * sizeBytes)", "may be read: read$"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-release.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-release.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["keep-alives are ignored", "of running)", "of running.slice(0, 0))", "keep-alives"],
   ]),
-  ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/stray-collector.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["a stray file is deleted at once", "&& ages >= 1", "", "without a row"],
     ["a named stray file is deleted", "owners.has(chunk) ||", "", "later page"],
   ]),
-  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/chunk-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/owner-search.ts", "test/datanode/garbage/chunk-guards.test.ts", [
     ["only current versions keep stray files", "versionsOf(head)", "[head.current]", "later page"],
     ["only the first page of heads keeps stray files", 'while (after !== "")', "while (false)", "later page"],
     ["a missing list of heads counts as empty", "if (!scanned) throw", "if (!scanned) return; if (!scanned) throw", "lists no"],
     ["stray files are deleted without any replicas", "nodes.length === 0", "false", "no replicas"],
   ]),
-  ...disabledGuards("src/datanode/garbage/stray-collector.ts", "test/datanode/garbage/stray-files.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/stray-collector.ts", "test/datanode/garbage/stray-files.test.ts", [
     ["a shard is deleted like a stray chunk", "strays.filter((name) => !isShardName(name))", "strays", "shard files"],
   ]),
-  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/stray-files.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/owner-search.ts", "test/datanode/garbage/stray-files.test.ts", [
     ["a stray file is deleted while replicas change", "number !== map.partitions[partition]?.number", "false", "have changed"],
     ["an unreadable head names no stray file", "if (!head) throw", "if (!head) return []; if (!head) throw", "cannot be read"],
   ]),
-  ...disabledGuards("src/datanode/garbage/chunk-collector.ts", "test/datanode/garbage/damaged-database.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/chunk-collector.ts", "test/datanode/garbage/damaged-database.test.ts", [
     ["P66: a release frees the chunk of a hidden copy", "mayHideOwner?.(row) === true", "mayHideOwner === null", "row of a copy"],
     ["P66: every unnamed row counts as released", "this.#isReleased(row, head) ?", "true ?", "flipped"],
     [
@@ -113,15 +113,15 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["P66: a damaged chunk index is believed", 'requireUndamaged(this.#parts.store, "chunks");', "", "failed put"],
   ]),
-  ...disabledGuards("src/datanode/garbage/unreleased-rows.ts", "test/datanode/garbage/damaged-database.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/unreleased-rows.ts", "test/datanode/garbage/damaged-database.test.ts", [
     ["P66: the true owner gets no row", "(await this.#restore(row))", "true", "owner"],
     ["P66: the heads of other replicas do not count", "|| names.has(rowName(row))", "", "another replica"],
     ["P66: a flipped upload ID is believed", "!isMisspelled(row)", "true", "without a checksum"],
   ]),
-  ...disabledGuards("src/datanode/garbage/head-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/head-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
     ["P66: a hidden record counts as replaced", "newest < sequence", "false", "index of paths"],
   ]),
-  ...disabledGuards("src/datanode/garbage/owner-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/owner-search.ts", "test/datanode/garbage/damaged-database.test.ts", [
     ["P66: a damaged DataNode counts as absent", 'codeOf(error) === "CORRUPT"', "false", "another DataNode"],
     ["P66: a search needs no quorum", "reaches(one, this.#need, answering)", "true", "read quorum"],
   ]),
@@ -132,7 +132,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/migration/inventory-service.ts", "test/datanode/garbage/damaged-database.test.ts", [
     ["P66: a move trusts a damaged chunk index", 'requireUndamaged(this.#store, "chunks");', "", "a drain"],
   ]),
-  ...disabledGuards("src/datanode/garbage/lifecycle-collector.ts", "test/datanode/garbage/lifecycle-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/lifecycle-collector.ts", "test/datanode/garbage/lifecycle-guards.test.ts", [
     ["a rule deletes the marker of its bucket", 'key === "" ||', "", "bucket's own"],
     ["a rule expires a left-out object", "|| head.leftOut", "", "left-out"],
     ["a rule aborts young uploads", "hasPassed(abortAfterMs, current.writtenAtMs,", "hasPassed(0, 0,", "young"],
@@ -172,7 +172,7 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["the end of --keep revives a deleted file", "|| !hasOneVersion(this.#head(path) ?? head)", "", "whole time"],
     ["the end of --keep takes versions of any age", "&& next.writtenAtMs < sinceMs", "", "retention"],
   ]),
-  ...disabledGuards("src/datanode/garbage/lifecycle-collector.ts", "test/datanode/garbage/lifecycle.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/lifecycle-collector.ts", "test/datanode/garbage/lifecycle.test.ts", [
     ["a rule aborts uploads outside its prefix", "|| !key.startsWith(prefix)", "", "only the uploads"],
     [
       "a rule deletes a file that was written meanwhile",

@@ -54,7 +54,11 @@ export const COPY_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     name: "marked-head-erased",
     wrong: "the head of a left-out object is erased like any tombstone (P62)",
     edits: [
-      { file: "src/datanode/garbage/tombstone-collector.ts", find: "if (headCodec.decode(head).leftOut) return;", replace: "" },
+      {
+        file: "src/datanode/garbage/expiry/tombstone-collector.ts",
+        find: "if (headCodec.decode(head).leftOut) return;",
+        replace: "",
+      },
     ],
     test: "test/datanode/garbage/kept-tombstones.test.ts",
   },

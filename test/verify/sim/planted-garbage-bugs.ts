@@ -20,9 +20,13 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
     name: "erased-with-one-replica-behind",
     wrong: "a tombstone is erased although one replica is not ready (P14)",
     edits: [
-      { file: "src/datanode/garbage/tombstone-collector.ts", find: "if (late.length > 0) {", replace: "if (late.length > 1) {" },
       {
-        file: "src/datanode/garbage/tombstone-collector.ts",
+        file: "src/datanode/garbage/expiry/tombstone-collector.ts",
+        find: "if (late.length > 0) {",
+        replace: "if (late.length > 1) {",
+      },
+      {
+        file: "src/datanode/garbage/expiry/tombstone-collector.ts",
         find: "if (left.length > 0) return",
         replace: "if (left.length > 1) return",
       },
@@ -62,7 +66,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
     wrong: "a store deletes a chunk after only reading the owner's head, without having it settled (P22)",
     edits: [
       {
-        file: "src/datanode/garbage/chunk-collector.ts",
+        file: "src/datanode/garbage/chunks/chunk-collector.ts",
         find: 'ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"))',
         replace:
           'ownedIn(owner, (await anyHead(this.#parts, owner)) ?? (await this.#parts.coordinator.settledHead(owner, "settle")))',

@@ -5,14 +5,14 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a version that is current again is discarded as old", "newest.current.version > old.version &&", "", "current again"],
   ]),
-  ...disabledGuards("src/datanode/garbage/no-trash-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/no-trash-collector.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a later deletion is erased with an earlier one", "head.current.writtenAtMs <= deletedAtMs &&", "", "bare tombstone"],
     ["a tombstone with versions is erased early", "&& head.history.length === 0", "", "bare tombstone"],
     ["a tombstone with an archive is erased early", "&& newestArchived(head) === 0", "", "bare tombstone"],
     ["a tombstone goes while its client may retry", "add(erase, TOMBSTONE_KEPT_MS)", "add(erase, 0)", "bare tombstone"],
     ["a sweep erases fresh tombstones", "nowMs - TOMBSTONE_KEPT_MS", "nowMs", "a sweep leaves"],
   ]),
-  ...disabledGuards("src/datanode/garbage/purge.ts", "test/datanode/garbage/purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/purge.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a sweep purges a bucket that has a trash again", "this.#isAutomatic && !settings.hasNoTrash", "false", "trash again"],
     ["a sweep cuts off downloads", 'this.#isAutomatic ? "replaced"', 'false ? "replaced"', "a sweep leaves"],
     [
@@ -83,7 +83,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a purge erases a tombstone with locked versions", "&& head.history.length === 0", "", "locked version"],
     ["a purge erases a tombstone with a locked archive", "&& newestArchived(head) === 0;", ";", "locked version"],
   ]),
-  ...disabledGuards("src/datanode/garbage/purge.ts", "test/datanode/garbage/purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/purge.ts", "test/datanode/garbage/purge.test.ts", [
     ["a purge ignores versioning", "settings.periods.length === 0 &&", "", "unless it is named"],
     ["a purge ignores locks in the archive", "if (this.#isLocked(version))", "if (false)", "unless it is named"],
     ["a purge ignores locks in the head", "!this.#isLocked(version)", "true", "unless it is named"],
@@ -94,11 +94,11 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["purging versions empties the trash", ": trash;", ": true;", "only the kinds"],
     ["a purge takes recently replaced versions", ".writtenAtMs <= scope.beforeMs", ".writtenAtMs <= Infinity", "only the kinds"],
   ]),
-  ...disabledGuards("src/datanode/garbage/purge-scan.ts", "test/datanode/garbage/purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/purge-scan.ts", "test/datanode/garbage/purge.test.ts", [
     ["a purge takes names that only begin like its path", "prefix: markerOf(prefix),", "prefix: prefix,", "only counts"],
     ["a purge of a directory takes everything", 'prefix === "/" ?', "true ?", "only counts"],
   ]),
-  ...disabledGuards("src/datanode/garbage/purge-service.ts", "test/datanode/garbage/purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/expiry/purge-service.ts", "test/datanode/garbage/purge-guards.test.ts", [
     [
       "a request continues a purge with another scope",
       "[id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun]",

@@ -87,7 +87,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     wrong: "two callers collect the same chunks, so one deletes a row by the mark of the other (P22); runs are rarely that busy",
     edits: [
       {
-        file: "src/datanode/garbage/chunk-collector.ts",
+        file: "src/datanode/garbage/chunks/chunk-collector.ts",
         find: "for (const upload of uploads) this.#locks.set(upload, promise);",
         replace: "",
       },

@@ -37,18 +37,18 @@ export const UPKEEP_BUGS: readonly UnitTestBug[] = [
     ],
     ["a chunk that has arrived raises an alarm", "chunks.bad.neededRow(row.chunk) === undefined", "false", "arrived"],
   ]),
-  ...disabledGuards("src/datanode/garbage/file-candidates.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+  ...disabledGuards("src/datanode/garbage/auto-purge/file-candidates.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["the space of live copies is promised", "targets.length === 0", "false", "promises writers"],
     ["the space of undelivered changes is promised", "leftMs <= 0", "false", "promises writers"],
   ]),
-  ...disabledGuards("src/datanode/garbage/orphan-list.ts", "test/datanode/garbage/orphan-list.test.ts", [
+  ...disabledGuards("src/datanode/garbage/chunks/orphan-list.ts", "test/datanode/garbage/orphan-list.test.ts", [
     ["each orphan begins another write", "this.#writing !== undefined ||", "", "one write"],
     ["a failed write of orphans is repeated at once", "|| clock.monotonicMs() < this.#retryMs", "", "one write"],
     ["a write brings back a forgotten orphan", "this.#changes.get(key) === orphan", "true", "makes progress"],
     ["orphans take the last space of a disk", "!alarms.databaseFull", "true", "full disk"],
     ["orphans take any amount of memory", "this.#changesBytes >= ORPHAN_MEMORY.bytesMax", "false", "full disk"],
   ]),
-  ...disabledGuards("src/datanode/garbage/trash-index.ts", "test/datanode/garbage/purging-work.test.ts", [
+  ...disabledGuards("src/datanode/garbage/auto-purge/trash-index.ts", "test/datanode/garbage/purging-work.test.ts", [
     ["the index of the trash drops its changes", "hints.size > 0 ||", "", "index forgets"],
   ]),
 ];

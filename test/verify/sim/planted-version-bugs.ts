@@ -40,7 +40,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
     wrong: "the trash is emptied although the bucket keeps every version (P37)",
     edits: [
       {
-        file: "src/datanode/garbage/tombstone-collector.ts",
+        file: "src/datanode/garbage/expiry/tombstone-collector.ts",
         find: 'hasFeature(maps.map, "versioning") && (await coordinator.keeps(path, head))',
         replace: "false",
       },

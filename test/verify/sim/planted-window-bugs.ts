@@ -39,7 +39,7 @@ export const WINDOW_BUGS: readonly PlantedBug[] = [
     replace: "change(name, ({ keep }) => ({ keep: keep && {",
   }),
   bug("collector-enters-the-window", "the lifecycle collector does not wait for --keep", 1, {
-    file: "src/datanode/garbage/lifecycle-collector.ts",
+    file: "src/datanode/garbage/expiry/lifecycle-collector.ts",
     find: "keptUntilMs(settings.keep, version, next);",
     replace: "0;",
   }),

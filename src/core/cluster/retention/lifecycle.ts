@@ -1,6 +1,6 @@
 /**
  * Lifecycle rules of a bucket: what is deleted automatically, and when. The bucket's settings hold them as JSON. The home
- * of a file applies them (datanode/garbage/lifecycle-collector.ts). Pure.
+ * of a file applies them (datanode/garbage/expiry/lifecycle-collector.ts). Pure.
  */
 import type { Path } from "../../base/ids.ts";
 import { DAY_MS } from "../../base/units.ts";

@@ -1,0 +1,151 @@
+/** Answers the requests of `qdfs purge`. A step continues between requests, and is abandoned when the client stops polling. */
+
+import { Pauses } from "../../../core/base/concurrency/sleep.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { checkedName, isInternalName, markerOf } from "../../../core/base/register-name.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../../core/wire/messages.ts";
+import type { Worker } from "../../../core/workers/worker.ts";
+import type { Workers } from "../../../core/workers/workers.ts";
+import type { StrayCollector } from "../chunks/stray-collector.ts";
+import type { CleanupQueue } from "../scheduling.ts";
+import { Purge, type PurgeParts } from "./purge.ts";
+
+/** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
+const ANSWER_MS = 1_000;
+/** A purge ends when its client has not asked for this long. */
+const ABANDONED_MS = 10_000;
+const PURGES_MAX = 16;
+
+export interface PurgeServiceParts extends PurgeParts {
+  readonly workers: Workers;
+  readonly strays: StrayCollector;
+  /** The queue in which the chunks of dropped versions are collected. */
+  readonly releases: CleanupQueue;
+  /** Fetches the changes that this node has missed. */
+  readonly catchUp: () => Promise<void>;
+}
+
+interface Job {
+  readonly purge: Purge;
+  /** ChunkCollector.collectedBytes when the purge began. */
+  readonly collectedBytes: number;
+  strayBytes: number;
+  readonly wipesAtStop: boolean;
+  readonly answers: Pauses;
+  /** Monotonic. */
+  askedAtMs: number;
+  isAbandoned: boolean;
+  step: PurgeStep | undefined;
+  running: Promise<void> | undefined;
+  failure: unknown;
+}
+
+export class PurgeService {
+  readonly #parts: PurgeServiceParts;
+  readonly #jobs = new Map<string, Job>();
+  readonly #worker: Worker;
+
+  constructor(parts: PurgeServiceParts) {
+    this.#parts = parts;
+    this.#worker = parts.workers.add({ name: "purge", unit: "steps" });
+  }
+
+  /**
+   * Begins the step, unless it has begun, and reports the progress. A purge that this node has given up or forgotten begins again
+   * with this step.
+   * @throws QdfsError BAD_PATH, BAD_REQUEST, OVERLOADED, SHUTTING_DOWN
+   */
+  async answer(request: PurgeRequest): Promise<PurgeReply> {
+    const { orphans, runtime } = this.#parts;
+    this.#requireRunning();
+    for (const [id, job] of this.#jobs) if (this.#hasEnded(job) && job.running === undefined) this.#jobs.delete(id);
+    const job = this.#jobs.get(keyOf(request)) ?? this.#begin(request);
+    job.askedAtMs = runtime.clock.monotonicMs();
+    if (job.running === undefined && job.step !== request.step) this.#start(job, request);
+    if (job.running !== undefined) await job.answers.for(ANSWER_MS);
+    this.#requireRunning();
+    if (job.failure !== undefined) throw job.failure;
+    const { counts, skipped, hasMoreSkipped, causes } = job.purge;
+    const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
+    if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
+    const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, wipesAtStop: job.wipesAtStop };
+  }
+
+  /** Whether a step of this purge that deletes something has begun here. */
+  isPastBegin(request: PurgeRequest): boolean {
+    return (this.#jobs.get(keyOf(request))?.step ?? PurgeStep.BEGIN) !== PurgeStep.BEGIN;
+  }
+
+  #requireRunning(): void {
+    if (this.#worker.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
+  }
+
+  #begin(request: PurgeRequest): Job {
+    const { orphans, runtime, store } = this.#parts;
+    if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
+    if (request.prefix !== "/" && isInternalName(checkedName(request.prefix)))
+      throw new QdfsError("BAD_PATH", 'a path begins with "/"');
+    if (this.#jobs.size >= PURGES_MAX) throw new QdfsError("OVERLOADED", `${PURGES_MAX} purges are running already`);
+    const job: Job = {
+      purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
+      collectedBytes: orphans.collectedBytes,
+      strayBytes: 0,
+      wipesAtStop: !request.dryRun && (store.wipeAtClose?.() ?? true),
+      answers: new Pauses(runtime.timers),
+      askedAtMs: 0,
+      isAbandoned: false,
+      step: undefined,
+      running: undefined,
+      failure: undefined,
+    };
+    this.#jobs.set(keyOf(request), job);
+    return job;
+  }
+
+  #hasEnded(job: Job): boolean {
+    job.isAbandoned ||= this.#worker.isStopped || this.#parts.runtime.clock.monotonicMs() - job.askedAtMs > ABANDONED_MS;
+    return job.isAbandoned;
+  }
+
+  #start(job: Job, request: PurgeRequest): void {
+    job.step = request.step;
+    job.running = this.#run(job, request)
+      .catch((error: unknown) => {
+        if (!isOperatingFailure(error)) this.#parts.onFatal(error);
+        this.#worker.recordFailure(messageOf(error));
+        job.failure = error;
+      })
+      .finally(() => {
+        job.running = undefined;
+        job.answers.end();
+        this.#worker.advance();
+      });
+    this.#worker.track(job.running);
+  }
+
+  async #run(job: Job, { step, absent, prefix, strayFiles, dryRun }: PurgeRequest): Promise<void> {
+    const { releases, catchUp, coordinator, strays } = this.#parts;
+    const { purge } = job;
+    switch (step) {
+      case PurgeStep.BEGIN:
+        await catchUp(); // the next steps go by what this node holds
+        await coordinator.buckets.of(markerOf(prefix)); // `qdfs bucket set --trash off` relies on this
+        return;
+      case PurgeStep.HEADS:
+        return await purge.heads(absent);
+      case PurgeStep.CHUNKS:
+        await releases.drain();
+        await purge.chunks();
+        if (strayFiles && prefix === "/" && !dryRun) job.strayBytes += await strays.collectNow();
+        return await releases.drain();
+      case PurgeStep.TOMBSTONES:
+        return await purge.tombstones(absent);
+    }
+  }
+}
+
+/** Rights are checked for each request. So a request must not go on with a purge that has another scope. */
+function keyOf({ id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun }: PurgeRequest): string {
+  return JSON.stringify([id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun]);
+}
