@@ -6,7 +6,7 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ["a failed flush deletes a copy that was acknowledged earlier", "if (!replaces) await rm(", "await rm("],
     ["an index row can point to unflushed bytes", "= indexed || replaces;", "= replaces;"],
     ["unflushed bytes replace a durable copy", "= indexed || replaces;", "= indexed;"],
-    ["a file that is no chunk is offered to the garbage collector", "&& (CHUNK_ID.test(name) || isShardName(name))", ""],
+    ["a file that is no chunk is offered to the garbage collector", "&& isChunkName(name)", ""],
     ["a file in the wrong directory is offered to the garbage collector", "name.startsWith(prefix) &&", ""],
     ["a quarantined file replaces an earlier one", "existsSync(join(this.#quarantine, name));", "false;"],
     ["a staged file of the wrong size is acknowledged", "sizeBytes !== staged.sizeBytes ||", ""],
@@ -17,7 +17,7 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ["a staged file is deleted while its gateway still needs it", "if (nowMs - writtenMs > STAGED_AGE_MS_MAX) rmSync", "rmSync"],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/storage/chunk-files.test.ts", [
-    ["a name that is no chunk ID reaches the file system", "if (!CHUNK_ID.test(chunk) && !isShardName(chunk))", "if (false)"],
+    ["a name that is no chunk ID reaches the file system", "if (!isChunkName(chunk))", "if (false)"],
     ["a damaged file returns from the quarantine", "if (checksumOf(bytes) !== checksum) continue;", ""],
     ["a chunk that was damaged in transit is acknowledged", "if (found !== checksum)", "if (false)"],
   ]),
