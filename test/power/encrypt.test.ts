@@ -104,6 +104,7 @@ async function losePower(disks: PowerDisks, original: Original, { seed, chance, 
     } catch (error) {
       throw new Error(`seed ${seed}: ${messageOf(error)}`);
     }
+    rmSync(top, { recursive: true });
   };
   await disks.atManyMoments({ disk: "disk", chance, seed, work: () => encrypt(original, disk), judge });
   disks.losePower("disk", null);

@@ -15,7 +15,7 @@ import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
-import { CLUSTER_DIRECTORY, readMoveRecord } from "../minio/migration-record.ts";
+import { CLUSTER_DIRECTORY, readMoveRecord, SYSTEM } from "../minio/migration-record.ts";
 import { SERVED_HTTPS } from "./https-note.ts";
 import { LOCAL_MACHINE, parseMachineList } from "./machines/machine-list.ts";
 import { hasSealedRecord, type MachineRecord, readMachineRecord, writeMachineRecord } from "./machines/machine-record.ts";
@@ -89,6 +89,10 @@ export class StoreConversion implements Disposable {
   /** Whether other machines may serve meanwhile. */
   get mayHavePeers(): boolean {
     return this.#listed.some(({ root, record }) => root === undefined || (record !== undefined && record.name !== LOCAL_MACHINE));
+  }
+
+  get hasMinioFiles(): boolean {
+    return this.#listed.some(({ path }) => existsSync(join(path, SYSTEM)));
   }
 
   /** @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL. Another run continues the work. */

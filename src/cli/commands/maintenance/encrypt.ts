@@ -12,6 +12,8 @@ import { startProgress } from "../../output/progress.ts";
 
 const OLD_BYTES =
   "Freed blocks of the disks may still hold old bytes, so wipe a disk before you discard it. Earlier snapshots and backups are unchanged";
+const MINIO_FILES =
+  "MinIO's files stay readable until they are deleted. Start the server with --remove-minio, which deletes only what it has copied";
 const ONE_AT_A_TIME =
   "If other machines serve meanwhile, convert one at a time. An absence that is longer than their --replace-after moves data needlessly";
 
@@ -71,6 +73,7 @@ export class EncryptCommand extends QdfsCommand {
     for (const server of store.plan) output.row({ ...server, dryRun }, describe(server, dryRun));
     const readable = store.readableFiles();
     for (const path of readable) output.warning(`${path} is not converted, and may be readable`, { readable: path });
+    if (store.hasMinioFiles) output.notice(MINIO_FILES);
     const summary = { dryRun, sizeBytes, readable, missing: store.missing, isComplete: !dryRun && readable.length === 0 };
     if (dryRun) {
       output.row(summary, "There is enough room. Nothing was changed");
