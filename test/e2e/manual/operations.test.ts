@@ -50,6 +50,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
   // test/install/install.test.ts runs these with the Debian package, and replacement.test.ts on machines in namespaces.
   const runbooks = [
+    "may-reboot", // reboots.test.ts
     ...["larger-disk", "room-start", "room", "leave-full-disk"], // machines-full.test.ts
     "replace-disk",
     "replace-machine",
