@@ -132,7 +132,7 @@ test("a chunk without an intact copy is named, and holds up only its partition, 
   cluster.runtime.advance(8_000);
   expect((await cluster.until(status())).rebalance).toMatchObject({ moving: 1, lost: 1 });
   await cluster.until(client.remove("/large"));
-  await cluster.until(client.purge("/large", { trash: true, olderThanMs: 0 }));
+  await cluster.until(client.purge("/large", { trash: true, olderMs: 0 }));
   expect(await lower()).toBe("done");
 });
 
