@@ -186,7 +186,7 @@ export function removal(map: ObservedMap, number: NodeNumber): string {
 }
 
 /** The command that removes a DataNode without draining it. */
-export function deadRemoval(number: NodeNumber, condition: string): string {
+function deadRemoval(number: NodeNumber, condition: string): string {
   return line([shellCommand`qdfs remove --dead ${nodeName(number)}`, condition]);
 }
 
