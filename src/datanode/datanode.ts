@@ -78,8 +78,8 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
         // The shards that other DataNodes send have no owner, and have reserved their space.
         if (owner === "") return await bulk.putChunk(chunk, owner, ...rest);
         const { autoPurge } = this.#parts.garbage;
-        const receipt = await autoPurge.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
-        autoPurge.noteClientWrite(receipt.sizeBytes);
+        const receipt = await autoPurge.admission.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
+        autoPurge.writes.note(receipt.sizeBytes);
         return receipt;
       },
     };

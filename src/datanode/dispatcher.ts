@@ -269,7 +269,8 @@ export class Dispatcher {
         run: (accept, reply, body) => {
           checkBallot(accept);
           if (alarms.databaseFull && this.#addsBytes(accept)) this.#requireReserve(accept);
-          if (parts.garbage.autoPurge.isBelowKeepFree && this.#addsBytes(accept)) parts.garbage.autoPurge.noteAccept(accept);
+          if (parts.garbage.autoPurge.isBelowKeepFree && this.#addsBytes(accept))
+            parts.garbage.autoPurge.writes.noteAccept(accept);
           replica.submit(body, reply);
         },
       },
@@ -453,7 +454,7 @@ export class Dispatcher {
     if (codeOf(error) !== "STORAGE_FULL" || this.#stopping || detailsOf(error, "STORAGE_FULL").expectsRoom) return error;
     const { alarms, garbage, replica } = this.#parts;
     try {
-      const expectsRoom = replica.full || (alarms.databaseFull && garbage.autoPurge.expectsRoomFor(operationId));
+      const expectsRoom = replica.full || (alarms.databaseFull && garbage.autoPurge.admission.expectsRoomFor(operationId));
       const { uploads } = this.#parts.stripes;
       return uploads.askToWait() ?? withComingSpace(withDetails(error, { expectsRoom }), uploads.comingSpace);
     } catch (diskFailure) {

@@ -157,7 +157,7 @@ export class Housekeeping {
     this.#wasShrinking = isShrinking;
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
-    const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
+    const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.admission.isFreeing;
     const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
     const refusesFiles = !isFull && this.#parts.refusesFiles?.(this.#parts.chunks.changes);
     alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN, refusesFiles);

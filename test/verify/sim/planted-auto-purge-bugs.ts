@@ -107,6 +107,6 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "writer-does-not-wait",
     "a write fails while space is being freed",
     1,
-    edit("auto-purge/auto-purge", "{ isFreeing: true }", "{}"),
+    edit("auto-purge/admission", "{ isFreeing: true }", "{}"),
   ),
 ];

@@ -53,7 +53,15 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/garbage/auto-purge/file-candidates.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["a shard gives way while a replica is down", "peers.doubtful(node)", "false", "shards give way"],
   ]),
-  ...disabledGuards("src/datanode/garbage/auto-purge/auto-purge.ts", "test/datanode/garbage/auto-purge.test.ts", [
+  ...disabledGuards("src/datanode/garbage/auto-purge/auto-purge.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["newer files give way after an incomplete scan", "this.#search.isIncomplete", "false", "out of reach"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/batch-choice.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a file gives way right after its deletion", "|| candidate.dueMs > listing.nowMs", "", "just deleted"],
+    ["newer files give way for blocked ones", "if (!listing.waitsForBlocked)", "if (true)", "out of reach"],
+    ["more gives way than is needed for inodes", "missing.inodes -= candidate.inodes;", "", "thresholds"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/batch-choice.ts", "test/datanode/garbage/auto-purge.test.ts", [
     ["more gives way than is needed", "!isNeeded ||", "", "no more than needed"],
     [
       "the newest files give way first",
@@ -61,24 +69,30 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
       "b.replacedAtMs - a.replacedAtMs",
       "no more than needed",
     ],
-    ["undelivered changes give way", "await undelivered.has(path, successor)", "false", "webhook"],
-    ["space that is being freed is purged again", "sum + candidate.sizeBytes,", "sum,", "outage has delayed"],
   ]),
-  ...disabledGuards("src/datanode/garbage/auto-purge/auto-purge.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
-    ["a file gives way right after its deletion", "|| candidate.dueMs > this.#nowMs", "", "just deleted"],
-    ["a file gives way although its chunks have left", "!isStored(this.#parts, candidate)", "false", "have left"],
-    ["newer files give way for blocked ones", "if (!this.#waitsForObstacle())", "if (true)", "out of reach"],
-    ["newer files give way after an incomplete scan", "this.#missedNodes !== undefined", "false", "out of reach"],
+  ...disabledGuards("src/datanode/garbage/auto-purge/batch-choice.ts", "test/datanode/garbage/shared-disk.test.ts", [
+    ["more gives way than clients have written", "!creditLeft.spend(sizeBytes, replacedAtMs)", "false", "as much as"],
+    ["a small trash gives way before the disk is low", "leftBytes < keptBytes", "false", "renamed files"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/candidate-search.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     ["a few small files give way", "smallBytes < smallBytesMin", "false", "few small"],
-    ["purging begins before the disk is low on bytes", "(this.#isLowOnBytes ? goalBytes : lowBytes)", "goalBytes", "thresholds"],
-    ["purging begins before the disk is low on inodes", "(this.#isLowOnInodes ? goal : low)", "goal", "thresholds"],
-    ["more gives way than is needed for inodes", "missing.inodes -= candidate.inodes;", "", "thresholds"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/client-writes.ts", "test/datanode/garbage/shared-disk.test.ts", [
+    ["a restore pushes out the rest of a deletion", "isRestored ||", "", "restoring small"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/purger.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["a file gives way although its chunks have left", "!isStored(this.#parts, candidate)", "false", "have left"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/purger.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["undelivered changes give way", "await undelivered.has(path, successor)", "false", "webhook"],
+  ]),
+  ...disabledGuards("src/datanode/garbage/auto-purge/shortage.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
+    ["purging begins before the disk is low on bytes", "(this.isLowOnBytes ? goalBytes : lowBytes)", "goalBytes", "thresholds"],
+    ["purging begins before the disk is low on inodes", "(this.isLowOnInodes ? goal : low)", "goal", "thresholds"],
     ["space that the file system reports late is purged again", "spareBytes + unreportedBytes", "spareBytes", "late in"],
   ]),
-  ...disabledGuards("src/datanode/garbage/auto-purge/auto-purge.ts", "test/datanode/garbage/shared-disk.test.ts", [
-    ["more gives way than clients have written", "!this.#credit.spend(sizeBytes, replacedAtMs)", "false", "as much as"],
-    ["a restore pushes out the rest of a deletion", "isRestored ||", "", "restoring small"],
-    ["a small trash gives way before the disk is low", "leftBytes < keptBytes", "false", "renamed files"],
+  ...disabledGuards("src/datanode/garbage/auto-purge/shortage.ts", "test/datanode/garbage/auto-purge.test.ts", [
+    ["space that is being freed is purged again", "sum + candidate.sizeBytes,", "sum,", "outage has delayed"],
   ]),
   ...disabledGuards("src/datanode/garbage/auto-purge/write-credit.ts", "test/datanode/garbage/shared-disk.test.ts", [
     ["a deletion spends earlier writes", "atMs > afterMs", "true", "deleted after"],

@@ -23,12 +23,17 @@ export class Obstacles {
     this.#parts = parts;
   }
 
-  /** Notes that purging has met an obstacle. Returns true if it is still worth waiting for its end. */
-  meet(): boolean {
+  /** Whether it would be worth waiting for the end of an obstacle that purging met now. */
+  get isWorthWaiting(): boolean {
+    const nowMs = this.#parts.runtime.clock.monotonicMs();
+    return nowMs - this.#lastMs > PATIENCE_MS || nowMs - this.#firstMs < PATIENCE_MS;
+  }
+
+  /** Notes that purging has met an obstacle. */
+  meet(): void {
     const nowMs = this.#parts.runtime.clock.monotonicMs();
     if (nowMs - this.#lastMs > PATIENCE_MS) this.#firstMs = nowMs;
     this.#lastMs = nowMs;
-    return nowMs - this.#firstMs < PATIENCE_MS;
   }
 
   noteFailure(candidate: Candidate): void {

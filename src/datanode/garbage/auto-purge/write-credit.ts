@@ -18,6 +18,13 @@ export class WriteCredit {
     return this.#writes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
+  copy(): WriteCredit {
+    const copy = new WriteCredit();
+    copy.#writes = this.#writes.map((write) => ({ ...write }));
+    [copy.#prepaidBytes, copy.#removedBytes] = [this.#prepaidBytes, this.#removedBytes];
+    return copy;
+  }
+
   add(atMs: number, sizeBytes: number): void {
     const last = this.#writes.at(-1);
     if (last !== undefined && Math.abs(atMs - last.atMs) < RECORDS.spanMs) last.sizeBytes += sizeBytes;
