@@ -194,11 +194,12 @@ describe("imports", () => {
 
   test("commands load servers, storage and adapters only when they run, so that a client command starts fast", () => {
     const broken = offenders(({ file, loads }) => {
-      // The code for `qdfs server` with a list and that for backups are each loaded as a whole, when their commands run.
+      // The code for `qdfs server` with a list, for backups and for `qdfs encrypt` is loaded as a whole, when its command runs.
       const backups = ["backup-inspect", "backup-store", "backup-target", "restore-store"].map(
         (name) => `cli/transfers/${name}.ts`,
       );
-      const onDemand = ["cli/machines", "host/supervisor/machines", "host/backup", ...backups];
+      const encrypt = ["host/supervisor/store-conversion.ts", "host/supervisor/server-directories.ts"];
+      const onDemand = ["cli/machines", "host/supervisor/machines", "host/backup", ...backups, ...encrypt];
       if (!isIn(file, ["cli", "host"]) || file.endsWith("/bench.ts") || isIn(file, onDemand)) return [];
       const heavy = [
         ...onDemand,

@@ -8,7 +8,7 @@ import { dirname, join, resolve } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { ReadyLine } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
-import { freePort } from "../../src/tools/free-port.ts";
+import { freePorts } from "../support/free-ports.ts";
 import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
 import { expectTranscript } from "../support/transcript.ts";
 
@@ -225,9 +225,4 @@ function portFlag(line: string): string {
 /** On the machine of the test, the cluster would be open. */
 function secureFlag(line: string): string {
   return line.includes("qdfs supernode --host 10.") ? " --secure" : "";
-}
-
-/** The first of the ports that the servers of a page or of `qdfs server` use. */
-export function freePorts(): Promise<number> {
-  return freePort([1, 2, 3, 4, 80, 81, 82, 83, 84, 100, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481]);
 }

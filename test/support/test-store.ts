@@ -10,7 +10,7 @@ import { MIB } from "../../src/core/limits.ts";
 import { isShardName } from "../../src/core/wire/stripe.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { freePorts } from "../e2e/typed.ts";
+import { freePorts } from "./free-ports.ts";
 import { builtBinary, until } from "./harness.ts";
 import { ROOT_KEY } from "./qdfs-server.ts";
 import { spawnServer } from "./spawn-server.ts";

@@ -10,10 +10,10 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
-import { freePorts } from "../typed.ts";
 
 /** On Linux, all of 127/8 is this machine. So this address can play that of the network. */
 const OUTSIDE = process.platform === "linux" ? "127.0.0.2" : "127.0.0.1";

@@ -6,13 +6,13 @@ import { dropCachedPages } from "../../../src/adapters/storage/files/file-copy.t
 import { withReadOnly } from "../../../src/adapters/storage/sqlite/read-only.ts";
 import { block } from "../../install/shell.ts";
 import { canLosePower, PowerDisks } from "../../power/power-disks.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
 import { foundWith, launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { expectTranscript } from "../../support/transcript.ts";
-import { freePorts } from "../typed.ts";
 
 const PAGE = "docs/operations/damaged-database.md";
 const temporary = temporaryDirs();

@@ -10,12 +10,12 @@ import { PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { CAN_PIN, flipBit, openCount } from "../../support/pinning.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-import { freePorts } from "../typed.ts";
 
 const BYTES = randomBytes(3 * CHUNK_BYTES_DEFAULT);
 const OBJECT = "/photos/a";

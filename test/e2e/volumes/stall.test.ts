@@ -6,11 +6,11 @@ import { freePort } from "../../../src/tools/free-port.ts";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
 import { installDebian } from "../../frontends/s3/sdks/installing.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, bytesOf, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-import { freePorts } from "../typed.ts";
 import { Ledger } from "./ledger.ts";
 import { CAN_MOUNT, mounted } from "./mounted.ts";
 

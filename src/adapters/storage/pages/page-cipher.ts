@@ -8,7 +8,8 @@
  * look-up tables, so it does not run in constant time. It must not be used in a server.
  */
 
-export const CIPHER_RESERVED_BYTES = 64;
+import { CIPHER_RESERVED_BYTES } from "../sqlite/driver.ts";
+
 /** The start of page 1 is not encrypted. */
 const CLEAR_HEADER_BYTES = 24;
 const CONSTANTS = Buffer.from("000101020305080d1522375990e97962db3d18556dc22ff12011314273b528dd", "hex");

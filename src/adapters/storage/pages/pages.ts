@@ -2,9 +2,10 @@
 
 import type { ByteSource } from "../files/failing-file.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { CIPHER_RESERVED_BYTES } from "../sqlite/driver.ts";
 import { type LogFrames, NO_FRAMES, readLogFrames } from "../sqlite/log-frames.ts";
 import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
-import { CIPHER_RESERVED_BYTES, decryptPage } from "./page-cipher.ts";
+import { decryptPage } from "./page-cipher.ts";
 
 export interface Pages {
   readonly count: number;

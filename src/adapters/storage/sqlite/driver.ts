@@ -9,7 +9,6 @@ import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { setNativeVariable } from "../../runtime/libc.ts";
 import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { CIPHER_RESERVED_BYTES } from "../pages/page-cipher.ts";
 
 export type Connection = BetterSqlite3.Database;
 export type DriverStatement = BetterSqlite3.Statement;
@@ -47,6 +46,8 @@ const UsualDriver = usualDriver();
 /** The prefix that tells the SQLite driver that a raw key follows, not a password. */
 const RAW = Buffer.from("raw:");
 const CIPHER = "aegis";
+/** The cipher keeps its tag and nonce at the end of each page. */
+export const CIPHER_RESERVED_BYTES = 64;
 
 /**
  * `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log.
