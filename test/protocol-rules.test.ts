@@ -39,7 +39,7 @@ test("every rule that is defined is cited in src", () => {
   expect(PROTOCOL_NUMBERS.filter((rule) => !cited.has(rule))).toEqual([]);
 });
 
-// verify/sim/planted.test.ts checks that every rule has a planted bug, and documents.test.ts that the named files exist.
+// planted/planted.test.ts checks that every rule has a planted bug, and documents.test.ts that the named files exist.
 test("every invariant is cited by a checker, a model or a test", () => {
   const checks = ["src/verify/**/*.ts", "src/**/*.qnt", "test/*/**/*.test.ts"].flatMap(find);
   const cited = new Set(checks.flatMap(citedIn));

@@ -168,13 +168,7 @@ test("the jobs of the workflow run every test file once", async () => {
 });
 
 test("the search runs the files that take its seed, and no test draws its own", () => {
-  const searched = [
-    "fuzz/words",
-    "verify/sim/planted",
-    "frontends/s3/sdks/matrix",
-    "install/npm",
-    "adapters/storage/super-store",
-  ];
+  const searched = ["fuzz/words", "planted/planted", "frontends/s3/sdks/matrix", "install/npm", "adapters/storage/super-store"];
   expect([...searched, "layering"].filter((name) => isSearched(`test/${name}.test.ts`))).toEqual(searched);
   const draws = /Math\.random\(|\b(seed|SEED) =.*Date\.now/;
   expect(TEST_FILES.filter((file) => draws.test(readFileSync(join(ROOT, file), "utf8")))).toEqual([]);

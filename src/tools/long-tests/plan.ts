@@ -18,7 +18,7 @@ function under(...folders: readonly string[]): Selection {
 
 /** The jobs of the release workflow. A file belongs to the first part that selects it, so no file can be forgotten. */
 export const PARTS: Readonly<Record<string, Selection>> = {
-  simulator: under("verify"),
+  simulator: under("verify", "planted"),
   machines: under("e2e/machines", "e2e/bad-year"),
   faults: under("e2e/bad-sectors", "e2e/cluster", "e2e/disks", "e2e/volumes"),
   releases: under("e2e/upgrades"),
@@ -69,6 +69,7 @@ const isAmongSlowest = under(
   "frontends/s3/applications",
   "power",
   "verify/sim",
+  "planted",
 );
 
 /** A guess at the duration of a file that has never run in this checkout. It only decides the order. */

@@ -4,7 +4,7 @@
  */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../src/core/base/concurrency/parallel.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { findSeed, isViolation } from "./seed-search.ts";

@@ -1,5 +1,5 @@
 /**
- * `QDFS_PLANT=NAME bun --preload test/verify/sim/plant.ts …` loads the sources with one planted bug. Fails if an edit does not
+ * `QDFS_PLANT=NAME bun --preload test/planted/plant.ts …` loads the sources with one planted bug. Fails if an edit does not
  * fit its source. Instead of a name, the variable may hold a mistake as JSON.
  */
 import { readFileSync } from "node:fs";

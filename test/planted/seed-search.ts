@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { PlantedBug } from "./planted-bug.ts";
 
-export const ROOT = join(import.meta.dir, "..", "..", "..");
+export const ROOT = join(import.meta.dir, "..", "..");
 export const PLANT = join(import.meta.dir, "plant.ts");
 const HUNT = join(import.meta.dir, "hunt.ts");
 /** Seeds to try, beginning with the one that the bug's entry names. */

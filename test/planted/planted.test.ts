@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { LONG } from "../../support/long.ts";
-import { SEARCH } from "../../support/seed.ts";
+import { LONG } from "../support/long.ts";
+import { SEARCH } from "../support/seed.ts";
 import { edited } from "./edited.ts";
 import { type Mistake, needsDefaultTest, type UnitTestBug } from "./planted-bug.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";

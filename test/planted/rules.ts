@@ -1,5 +1,5 @@
-/** `bun test/verify/sim/rules.ts` prints which planted bugs break which protocol rule. The bugs cite the rules in `wrong`. */
-import { PROTOCOL_NUMBERS } from "../../support/protocol.ts";
+/** `bun test/planted/rules.ts` prints which planted bugs break which protocol rule. The bugs cite the rules in `wrong`. */
+import { PROTOCOL_NUMBERS } from "../support/protocol.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { UNIT_TEST_BUGS } from "./planted-unit-test-bugs.ts";
 

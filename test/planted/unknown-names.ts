@@ -5,7 +5,7 @@ import { join, relative } from "node:path";
 import { edited } from "./edited.ts";
 import type { Mistake } from "./planted-bug.ts";
 
-const ROOT = join(import.meta.dir, "..", "..", "..");
+const ROOT = join(import.meta.dir, "..", "..");
 /** Errors of syntax, and unknown names, fields and exports. Other errors are normal: an edit may leave code unused, for one. */
 const NAME_ERROR = /\.planted-(\d+)\.ts\(.*?\): error TS(?:1[01]\d\d|2304|2305|2339|2551|2552|2561|2662|2663|2724|18004): (.*)/g;
 

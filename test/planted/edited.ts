@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Edit, Mistake } from "./planted-bug.ts";
 
-const ROOT = join(import.meta.dir, "..", "..", "..");
+const ROOT = join(import.meta.dir, "..", "..");
 
 /** What may stand between two tokens: space and comments. A comma before a closing bracket comes and goes with line breaks. */
 const GAP = String.raw`(?:\s|//.*\n|/\*[^*]*\*/|,(?=\s*[)\]}]))*`;

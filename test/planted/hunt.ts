@@ -2,9 +2,9 @@
  * `bun hunt.ts RECIPE SEED SEEDS` runs seeds until one fails, and prints the failure as a line of JSON. If none fails, the line
  * has only `seeds`. An error that nobody has caught is no violation: its `of` is `crash`.
  */
-import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
-import { planOf } from "../../../src/verify/sim/plan.ts";
-import { simulate } from "../../../src/verify/sim/run.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { planOf } from "../../src/verify/sim/plan.ts";
+import { simulate } from "../../src/verify/sim/run.ts";
 
 const [recipe = "swarm", first = "1", seeds = "1"] = process.argv.slice(2);
 const strays: unknown[] = [];
