@@ -4,6 +4,7 @@ import type { Content } from "../../client/types.ts";
 import { checksumOf, streamingChecksum } from "../../core/base/checksum.ts";
 import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { refuseSealed } from "../../core/register/sealed.ts";
 import { SET_ID_BITS } from "../local/local-source.ts";
 import { keyOf, type Obstacle, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
 
@@ -139,12 +140,22 @@ async function isSameFile(
   failed: OnFailure,
 ): Promise<boolean | undefined> {
   try {
-    return itemA.kind === itemB.kind && (await isSameContent(a, itemA, b, itemB));
+    if (itemA.kind !== itemB.kind || itemA.sizeBytes !== itemB.sizeBytes) return false;
+    if (await isSameContent(a, itemA, b, itemB)) return true;
+    await requireReadable(a, itemA);
+    await requireReadable(b, itemB);
+    return false;
   } catch (error) {
     if (!(error instanceof QdfsError)) throw error;
     failed(itemA.location, error);
     return undefined;
   }
+}
+
+/** The listed checksum of a sealed file is that of its encrypted bytes, so it proves no difference. */
+async function requireReadable(side: TreeSide, item: TreeItem): Promise<void> {
+  const properties = await side.properties?.(item);
+  if (properties !== undefined) refuseSealed(item.location, { ...item, ...properties });
 }
 
 /** A position in the ordered items of a tree. */

@@ -89,6 +89,22 @@ describe.if(LONG)("objects with a client's key", () => {
     expect((await ask(gateway, "GET", "/copied/moved", A)).bytes).toEqual(SMALL);
   });
 
+  test("a diff of directories does not take encrypted bytes for other content", async () => {
+    const local = newDir();
+    await ask(gateway, "PUT", "/compared");
+    await ask(gateway, "PUT", "/compared/small", A, SMALL);
+    await ask(gateway, "PUT", "/compared/plain", {}, "plain");
+    writeFileSync(join(local, "small"), SMALL);
+    writeFileSync(join(local, "plain"), "other");
+    for (const sides of [
+      [local, "qdfs:/compared"],
+      ["qdfs:/compared", local],
+    ]) {
+      const { stdout, stderr } = await fails(cluster, Exit.DENIED, ["diff", ...sides]);
+      expect([String(stdout).match(/plain|small/g), stderr]).toEqual([["plain", "plain"], expect.stringMatching(/small.*SSE-C/)]);
+    }
+  });
+
   test.if(canMount)("a mount refuses to open them, and renames and deletes them", async () => {
     await cluster.ok(["cp", "-r", "/data", "/mounted"]);
     await using mount = await TestMount.start(cluster, "/mounted");
