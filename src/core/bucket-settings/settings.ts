@@ -93,7 +93,7 @@ export interface BucketSettings {
   readonly createdAtMs: number;
   /** Anyone may read the objects, but not list them. */
   readonly publicRead: boolean;
-  /** Only MINIO_DEFAULT_BUCKETS has asked for `publicRead`. Releases before 0.10.0 keep this field, but ignore it. */
+  /** Only MINIO_DEFAULT_BUCKETS has asked for `publicRead`. Releases before 0.10.0 drop this field with any change. */
   readonly isPublicByMinioVariable?: boolean;
   readonly publicGrants?: PublicGrants;
   readonly publicAccessBlock?: PublicAccessBlock;
@@ -161,6 +161,12 @@ const DELETING = "(being deleted)";
 
 /** An older mark was left by a deletion that has crashed. This is well above the sum of a deletion's timeouts. */
 const DELETION_MS_MAX = 300_000;
+
+/**
+ * Releases up to 0.9.0 neither back up nor restore a store in which a bucket has an unknown field. A start or an ordinary request
+ * can set these flags, so their names are stored among the CORS rules instead. Those releases drop such items as invalid.
+ */
+const HIDDEN_FLAGS = ["isPublicByMinioVariable", "blocksCustomerKeys"] as const;
 
 /** An optional field that becomes undefined if it is invalid. */
 function maybe<Schema extends v.GenericSchema>(schema: Schema) {
@@ -291,7 +297,9 @@ export function rulesInForce({ lifecycle, copyOf }: BucketSettings): readonly Li
 /** @throws QdfsError CORRUPT */
 export function decodeSettings(bytes: Uint8Array): BucketSettings {
   try {
-    const stored = v.parse(Stored, JSON.parse(new TextDecoder().decode(bytes)));
+    const json = JSON.parse(new TextDecoder().decode(bytes));
+    const stored = v.parse(Stored, json);
+    for (const flag of HIDDEN_FLAGS) if (Array.isArray(json.cors) && json.cors.includes(flag)) stored[flag] = true;
     const lifecycle = stored.lifecycle.flatMap((rule) => (rule.packed === undefined ? rule : unpackRules(rule.packed)));
     // An older gateway does not know `hasNoTrash`, and may add a setting that needs the trash. Then it is kept.
     const hasNoTrash = trashNeededBy(stored) === undefined ? stored.hasNoTrash : undefined;
@@ -304,11 +312,17 @@ export function decodeSettings(bytes: Uint8Array): BucketSettings {
 }
 
 /**
+ * `takesCustomerKeys`: the store has that feature, so a block of such keys must outlast a change by an older program.
  * `isPacked`: they need the feature `packedBucketSettings`.
  * @throws BucketError InvalidRequest: DataNodes read only the inline bytes of the register
  */
-export function encodeSettings(settings: BucketSettings): { readonly bytes: Uint8Array; readonly isPacked: boolean } {
-  const stored = { ...settings, ...forOlderPrograms(settings) };
+export function encodeSettings(
+  settings: BucketSettings,
+  { takesCustomerKeys = false } = {},
+): { readonly bytes: Uint8Array; readonly isPacked: boolean } {
+  const hidden = HIDDEN_FLAGS.filter((flag) => settings[flag] && !(takesCustomerKeys && flag === "blocksCustomerKeys"));
+  const moved = { ...Object.fromEntries(hidden.map((flag) => [flag, undefined])), cors: [...settings.cors, ...hidden] };
+  const stored = { ...settings, ...forOlderPrograms(settings), ...moved };
   const plain = Buffer.from(JSON.stringify(stored));
   const isPacked = plain.length > INLINE_BYTES_MAX;
   const bytes = isPacked ? Buffer.from(JSON.stringify({ ...stored, lifecycle: [packRules(settings.lifecycle)] })) : plain;

@@ -188,7 +188,7 @@ export class Buckets {
   /** The register of the settings. Writing it directly skips the checks of `change`, and creates no directory. */
   stored(name: string): StoredValue<BucketSettings> {
     const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
-      const { bytes, isPacked } = encodeSettings(settings);
+      const { bytes, isPacked } = encodeSettings(settings, { takesCustomerKeys: hasFeature(this.#client.map, "customerKeys") });
       if (settings.strict) await this.#client.requireFeature("strictBuckets", "a bucket can be strict");
       if (settings.dropsLeadingSlashes) await this.#client.requireFeature("leadingSlashes", "a bucket can drop leading slashes");
       if (isPacked) await this.#client.requireFeature("packedBucketSettings", "a bucket can have so many rules");

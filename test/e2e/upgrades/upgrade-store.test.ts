@@ -3,11 +3,13 @@ import { expect, test } from "bun:test";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
+import { ask, KEY_A, withKey } from "../../support/customer-keys.ts";
 import { builtBinary, bytesOf, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
@@ -46,8 +48,8 @@ async function storeOn(disks: number, fill = (_first: string): void => undefined
   const port = String(await freePort([1, 2, 80, 81, 82, 100, 101, 102, 103, 104, 181, 182, 183, 184]));
   const list = join(home, disks === 1 ? "d1" : `d{1...${disks}}`);
   const env = { HOME: home, ...(disks === 1 ? { QDFS_SUPERNODE: `127.0.0.1:${port}` } : { QDFS_SERVER_DIR: join(home, "d1") }) };
-  const start = (flags: readonly string[] = [], binary = builtBinary()) =>
-    launch(list, ["--port", port, ...flags], binary, { HOME: home });
+  const start = (flags: readonly string[] = [], binary = builtBinary(), variables = {}) =>
+    launch(list, ["--port", port, ...flags], binary, { HOME: home, ...variables });
   return { home, env, start };
 }
 
@@ -217,3 +219,43 @@ test.if(LONG)("the command names each server of 0.9.0, and its clients and gatew
   await cluster.node(0).stop("SIGKILL");
   await readAll();
 });
+
+test.if(LONG)(
+  "0.9.0 still backs up and restores a store in which a bucket blocks SSE-C, or MinIO's variable has opened one",
+  async () => {
+    const old = releaseOf(RELEASE_0_9_0.commit);
+    const [source, target, upgraded] = [await storeOn(1), await storeOn(1), await storeOn(1)];
+    const backup = (name: string) => [join(source.home, name), "--backup-key", join(source.home, `${name}.key`)];
+    const proxy = ["--trusted-proxy", "127.0.0.1"];
+    const block = xml("ServerSideEncryptionConfiguration", { Rule: { BlockedEncryptionTypes: { EncryptionType: "SSE-C" } } });
+    const putWithKey = async (caller: S3Caller) => (await ask(caller, "PUT", "/data/a", withKey(KEY_A), "x")).outcome;
+    const started = async (store: typeof source, flags: readonly string[], binary?: string, variables = {}) => {
+      const server = await store.start(flags, binary, variables);
+      await server.ready;
+      return server;
+    };
+    await (await started(source, [], old))[Symbol.asyncDispose]();
+    {
+      await using server = await started(source, [], builtBinary(), { MINIO_DEFAULT_BUCKETS: "data:public" });
+      expect((await ask(new S3Caller(server), "PUT", "/data?encryption", {}, block)).outcome).toBe("200");
+      await run(source.env, ["backup", "--init", "--to", ...backup("new")]);
+    }
+    {
+      await using _ = await started(source, [], old);
+      await run(source.env, ["backup", "--init", "--to", ...backup("old")], old);
+    }
+    {
+      await using _ = await started(target, [], old);
+      for (const name of ["new", "old"]) await run(target.env, ["restore-backup", "--from", ...backup(name)], old);
+    }
+    {
+      await using server = await started(source, proxy);
+      await run(source.env, ["upgrade-store"]);
+      await until(async () => (await putWithKey(new S3Caller(server))) === "403 AccessDenied", "the block is in force");
+    }
+    await using server = await started(upgraded, proxy);
+    await run(upgraded.env, ["restore-backup", "--from", ...backup("new")]);
+    await run(upgraded.env, ["bucket", "set", "data", "--quota", "1GiB"], old);
+    expect(await putWithKey(new S3Caller(server))).toBe("403 AccessDenied");
+  },
+);

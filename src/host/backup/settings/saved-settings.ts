@@ -50,10 +50,35 @@ export type SavedPolicy = v.InferOutput<typeof Policy>;
 export type SavedBucket = v.InferOutput<typeof Bucket>;
 export type SavedSettings = v.InferOutput<typeof Settings>;
 
+const WithBlocks = v.object({ blocksCustomerKeys: v.array(v.string()) });
+
+/**
+ * The settings as a generation stores them. Releases up to 0.9.0 would restore nothing if a bucket had `blocksCustomerKeys`. They
+ * refuse every client's key anyway, so the names of such buckets go into `users`, where those releases ignore them.
+ */
+export function formatSavedSettings(saved: SavedSettings): SavedSettings {
+  const blocksCustomerKeys = saved.buckets.filter(({ settings }) => settings.blocksCustomerKeys).map(({ name }) => name);
+  if (blocksCustomerKeys.length === 0) return saved;
+  const buckets = saved.buckets.map(({ settings: { blocksCustomerKeys: _, ...settings }, ...bucket }) => ({
+    ...bucket,
+    settings,
+  }));
+  return { ...saved, buckets, users: Object.assign({}, saved.users, { blocksCustomerKeys }) };
+}
+
+function withBlocks(saved: SavedSettings): SavedSettings {
+  if (!v.is(WithBlocks, saved.users)) return saved;
+  const names = new Set(saved.users.blocksCustomerKeys);
+  const buckets = saved.buckets.map((bucket) =>
+    names.has(bucket.name) ? { ...bucket, settings: { ...bucket.settings, blocksCustomerKeys: true } } : bucket,
+  );
+  return { ...saved, buckets };
+}
+
 /** @throws QdfsError WRONG_STATE */
 export function parseSavedSettings(json: unknown): SavedSettings {
   const result = v.safeParse(Settings, json, { abortEarly: true });
-  if (result.success) return result.output;
+  if (result.success) return withBlocks(result.output);
   throw notUnderstood(`the field ${JSON.stringify(v.getDotPath(result.issues[0]) ?? "settings")}`);
 }
 
