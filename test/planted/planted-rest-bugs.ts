@@ -32,7 +32,7 @@ export const REST_BUGS: readonly PlantedBug[] = [
       { file: VOTING, find: "if (wakes || term !== null || this.#leadership === undefined)", replace: "if (wakes)" },
     ],
     recipe: "supernodes",
-    seed: 50_130,
+    seed: 50_170,
   },
   {
     name: "resting-datanode-never-late",
