@@ -152,8 +152,8 @@ async function isSameFile(
   }
 }
 
-/** The listed checksum of a sealed file is that of its encrypted bytes, so it proves no difference. */
-async function requireReadable(side: TreeSide, item: TreeItem): Promise<void> {
+/** Refuses a sealed file. Its listed checksum is that of its encrypted bytes, so it proves no difference. */
+export async function requireReadable(side: TreeSide, item: TreeItem): Promise<void> {
   const properties = await side.properties?.(item);
   if (properties !== undefined) refuseSealed(item.location, { ...item, ...properties });
 }

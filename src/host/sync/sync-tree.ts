@@ -12,7 +12,7 @@ import type { Batch } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
-import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
+import { actionFor, isSameMode, type Pair, pairs, requireReadable, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
 import { withProgress } from "./large-file.ts";
 import { withLocalNames } from "./local-names.ts";
@@ -33,6 +33,8 @@ export interface CopyTreeOptions {
   readonly same?: Sameness;
   /** Also copy files that are already identical. */
   readonly always?: boolean;
+  /** Do not replace a file that has a client's key (SSE-C): its content is unknown, and the new one would be plain. */
+  readonly keepsSealed?: boolean;
   /** Delete what the source does not have. */
   readonly delete?: boolean;
   /** Rename files that have the same name as a local directory. By default, they are left out. */
@@ -135,7 +137,7 @@ async function copyDirectory({ source, target, options, writer, report }: Job, {
 }
 
 async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
-  const { options, writer, progress, report } = job;
+  const { source, target, options, writer, progress, report } = job;
   if (existing !== undefined && !options.always) {
     const action = await actionFor(job, item, existing, options.same ?? "content");
     if (action === "touch") await writer.touch(item, existing);
@@ -144,7 +146,11 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
       return report.kept((await syncProperties(job, item, existing)) ? "touch" : action, item, existing);
     }
   }
-  if (options.dryRun) await syncProperties(job, item, undefined);
+  if (existing !== undefined && options.keepsSealed) await requireReadable(target, existing);
+  if (options.dryRun) {
+    await requireReadable(source, item);
+    await syncProperties(job, item, undefined);
+  }
   const beganMs = performance.now();
   const row = await writer.copyFile(item);
   if (row === undefined) report.notice(`${oneLine(item.location)}: deleted since it was listed, skipped`);

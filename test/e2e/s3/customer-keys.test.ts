@@ -62,6 +62,35 @@ describe.if(LONG)("objects with a client's key", () => {
     expect(readdirSync(local)).toEqual(["plain"]);
   });
 
+  test("stat says which objects have a key", async () => {
+    const rows = await cluster.rows(["stat", "/data/small", "/data/large", "/data/plain"]);
+    expect(rows.map(({ encryption }) => encryption)).toEqual(["SSE-C", "SSE-C", undefined]);
+    expect(String((await cluster.run(["stat", "/data/small"])).stdout)).toMatch(/encryption .*SSE-C/);
+  });
+
+  test.each([[[]], [["--checksum"]], [["--dry-run"]]])("a sync with %j replaces none with a plain file", async (flags) => {
+    const [local, bucket] = [newDir(), `/kept${flags.join("")}`];
+    await ask(gateway, "PUT", bucket);
+    for (const name of ["equal", "longer"]) await ask(gateway, "PUT", `${bucket}/${name}`, A, SMALL);
+    await ask(gateway, "PUT", `${bucket}/plain`, {}, "old");
+    for (const [name, text] of Object.entries({ equal: SMALL, longer: `${SMALL}!`, plain: "newer" }))
+      writeFileSync(join(local, name), text);
+    const { stderr } = await fails(cluster, Exit.DENIED, ["sync", ...flags, local, `qdfs:${bucket}`]);
+    for (const name of ["equal", "longer"]) {
+      expect(stderr).toMatch(new RegExp(`${name} is encrypted .*SSE-C`));
+      expect((await ask(gateway, "GET", `${bucket}/${name}`, A)).bytes).toEqual(SMALL);
+    }
+    expect(await textOf(cluster, `${bucket}/plain`)).toBe(flags.includes("--dry-run") ? "old" : "newer");
+  });
+
+  test("a dry run of sync promises neither their download nor the deletions that depend on it", async () => {
+    const local = newDir();
+    writeFileSync(join(local, "extra"), "");
+    const { stdout, stderr } = await fails(cluster, Exit.DENIED, ["sync", "--delete", "--dry-run", "qdfs:/data", local]);
+    expect(String(stdout).match(/small|large|plain|extra/g)).toEqual(["plain"]);
+    expect(stderr).toMatch(/large is encrypted .*SSE-C/);
+  });
+
   test("the library refuses them, and no link is made for them", async () => {
     const client = await connect({ addresses: [cluster.address], cacheDir: null });
     await expect(client.get("/data/small").finally(() => client.close())).rejects.toMatchObject({ code: "NOT_ALLOWED" });

@@ -5,6 +5,7 @@ import type { Stat } from "../../../client/files/stat.ts";
 import type { Exit } from "../../../core/base/errors.ts";
 import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
+import { isSealed } from "../../../core/register/sealed.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/messages.ts";
 import { PERMISSION_BITS } from "../../../host/local/local-source.ts";
@@ -63,6 +64,7 @@ function rowOf(stat: Stat): object {
     operation: operationOf(head),
     sizeBytes: head.sizeBytes,
     checksum: head.checksum,
+    encryption: isSealed(head) ? "SSE-C" : undefined,
     modifiedAt: isoTime(head.modifiedAtMs),
     writtenAt: isoTime(head.writtenAtMs),
     contentType: head.contentType,
@@ -91,6 +93,7 @@ function formatStat(stat: Stat, safety: readonly string[]): string {
     ["operation", operationOf(head)],
     ["size", `${formatSize(head.sizeBytes)} (${formatCount(head.sizeBytes)} bytes, ${chunks})`],
     ["checksum", head.checksum],
+    ...(isSealed(head) ? [["encryption", "a client's key (SSE-C); checksums are those of the encrypted bytes"] as const] : []),
     ["modified", formatTime(head.modifiedAtMs)],
     ["written", `${formatTime(head.writtenAtMs)}${head.by === "" ? "" : ` by ${head.by}`}`],
     ["mode", head.mode === 0 ? "-" : octal(head.mode)],

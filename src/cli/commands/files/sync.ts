@@ -115,6 +115,7 @@ export class SyncCommand extends WriteCommand {
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
+        keepsSealed: true,
         dryRun: this.dryRun,
         lacks,
       });
